@@ -1,6 +1,7 @@
 # Generates page.html, which is page/page.html with the style sheet and the scripts inlined. page_html.h has its path and their
 # SHA-256 hashes, with which the Content-Security-Policy permits only this style sheet and this script.
-set(page_files page/page.html page/page.css page/text.js page/live.js page/overview.js page/vips.js page/events.js page/detail.js page/start.js)
+set(page_files page/page.html page/page.css page/text.js page/model.js page/stream.js page/age.js page/overview.js page/vips.js page/events.js
+  page/detail.js page/start.js)
 set(page_script "\n")
 foreach(file ${page_files})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/web/${file})

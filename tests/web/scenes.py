@@ -39,16 +39,17 @@ class Scene:
     def node(self, i, name):
         role = "voter" if i < 5 else "spare"
         return {"id": i + 1, "name": name, "address": f"10.1.0.{i + 1}:7400", "role": role, "status": "up", "leader": False,
-                "lease_ms": 480, "vips": 0, "witness": False, "since_ms": self.now - 90 * HOUR, "why": None,
+                "lease_ms": 480, "vips": 0, "owns": 0, "witness": False, "since_ms": self.now - 90 * HOUR, "why": None,
                 "version": "0.3.0"}  # fmt: skip
 
     def vip(self, i, name):
         node = self.nodes[i % len(self.nodes)]
-        node["vips"] += 1
+        node["owns"] = node["vips"] = node["vips"] + 1
         reason, hours = ("prefer", "drain", "new", "rebalance")[i % 4], 3 + (i * 37) % 700
         return {"name": name, "address": f"10.1.{8 + i // 250}.{i % 250 + 1}/16", "dev": "eth0", "owner": node["name"], "state": "held",
                 "since_ms": self.now - hours * HOUR, "state_since_ms": self.now - hours * HOUR, "reason": reason, "moved": i,
-                "enabled": True}  # fmt: skip
+                "enabled": True, "stateless": i % 2 == 0,
+                "clients": [{"protocol": "tcp", "port": 443, "attempts": 150, "answers": 148, "refusals": 2}]}  # fmt: skip
 
     def add_event(self, hours, kind, subject, text, severity="info", **more):
         row = {"at_ms": int(self.now - hours * HOUR), "kind": kind, "subject": subject, "text": text, "severity": severity, "over": False}
@@ -62,6 +63,7 @@ class Scene:
         """Marks the node as failed `hours` ago, and adds the matching problem and event."""
         node["status"] = "down"
         since = int(self.now - hours * HOUR)
+        node["since_ms"] = since
         at = time.strftime("%H:%M:%S", time.localtime(since / 1000))
         self.add_problem("node", f"node {node['name']} is down since {at} (no heartbeats for {int(hours * 60)}m)", node=node["name"],
                          since_ms=since, effect="until the node is back, no other node can fail without an outage",
@@ -75,7 +77,7 @@ class Scene:
         self.add_event(hours, "move", vip["name"], f"VIP {vip['name']} moved from {name} to {to}: {because}",
                        "warning" if reason == "crash" else "info", **{"from": name}, to=to, reason=reason, why=because, **more)  # fmt: skip
         for node in self.nodes:
-            node["vips"] += (node["name"] == to) - (node["name"] == name)
+            node["owns"] = node["vips"] = node["vips"] + (node["name"] == to) - (node["name"] == name)
         vip.update(owner=to, reason=reason, since_ms=int(self.now - hours * HOUR), state_since_ms=int(self.now - hours * HOUR))
 
     @property
@@ -99,8 +101,9 @@ class Scene:
         if path == "vips":
             return self.vips
         if path == "history":
-            since = int(query.get("since", ["@0"])[0][1:]) * 1000
-            return [row for row in self.history if row["at_ms"] >= since][-int(query.get("limit", [1000])[0]):]
+            since = self.now - int(query["since"][0].removesuffix("h")) * HOUR
+            rows = [row for row in self.history if row["at_ms"] >= since and row["kind"] in query.get("kind", [row["kind"]])]
+            return rows[-int(query["limit"][0]):]
         named = next((row for row in self.vips + self.nodes if row["name"] == part[-1]), None)
         if part[0] == "vips":
             return named and {**named, "history": [row for row in self.history if row["subject"] == named["name"]]}

@@ -1,5 +1,7 @@
-/* Renders the dialog that explains the state of one VIP or node. The fragment of the page's URL names the VIP
- * or node, so that users can share a link to the dialog. */
+/* Renders the dialog that explains the state of one VIP, node or check. The fragment of the page's URL names
+ * that object, so that users can share a link to the dialog. */
+
+const PLAN_ROWS_SHOWN_MAX = 8;
 
 const createFactList = (list) =>
   createElement(
@@ -30,7 +32,7 @@ function createPlacementReasons(nodes) {
     .map(({ chosen, because, names }) =>
       createReasonItem(
         chosen ? "good" : "calm",
-        names.slice(0, 12).join(", ") + (names.length > 12 ? ` and ${names.length - 12} more` : ""),
+        formatNameList(names, NODES_NAMED_MAX),
         `: ${because}`,
       ),
     );
@@ -38,7 +40,7 @@ function createPlacementReasons(nodes) {
 
 /* Creates the list of the cluster's problems that concern one VIP or node. Returns null if there are none. */
 function createProblemListFor(key, name) {
-  const problems = (known.status?.problems || []).filter((problem) => problem[key] === name);
+  const problems = model.status.problems.filter((problem) => problem[key] === name);
   return problems.length > 0
     ? createElement("ul", { class: "problems" }, problems.map(createProblemItem))
     : null;
@@ -51,227 +53,213 @@ function describeLossOfQuorum(status) {
   return `The cluster would lose its quorum, and all ${status.has_stateless ? "exclusive " : ""}VIPs would be down`;
 }
 
-async function loadVipDetails(name) {
-  const [why, vip] = await Promise.all([
-    fetchApiJson(`explain/vip/${encodeURIComponent(name)}`),
-    fetchApiJson(`vips/${encodeURIComponent(name)}`),
-  ]);
-  const history = (vip.history || []).slice(-12).reverse();
+/* Creates a heading and a list. Returns null if there are no items. */
+const createSection = (heading, items, listClass = "reasons") =>
+  items.length > 0 ? [createElement("h3", {}, heading), createElement("ul", { class: listClass }, items)] : null;
+
+function createCheckVerdict({ name, passes, fails }) {
+  const link = createDetailLink("check", name);
+  if (fails.length > 0) {
+    return createReasonItem("bad", link, `: fails on ${formatNameList(fails, NODES_NAMED_MAX)}`);
+  }
+  if (passes.length > 0) {
+    return createReasonItem("good", link, `: passes on ${formatNameList(passes, NODES_NAMED_MAX)}`);
+  }
+  return createReasonItem("calm", link, ": unknown");
+}
+
+function createClientRow({ port, protocol, attempts, answers, refusals }) {
+  return createElement(
+    "tr",
+    {},
+    createElement("th", { scope: "row" }, `${port}/${protocol}`),
+    [attempts, answers, refusals].map((count) => createElement("td", {}, count.toLocaleString("en"))),
+  );
+}
+
+function createClientSection({ clients }) {
+  if (!clients) {
+    return null;
+  }
   return [
-    createProblemListFor("vip", name),
-    createFactList([
-      [
-        "State",
-        [
-          createVipStateBadge(vip),
-          " since ",
-          formatTimeOrDate(vip.state_since_ms),
-          " (",
-          createAgeElement(vip.state_since_ms),
-          ")",
-        ],
-      ],
-      [
-        "Held by",
-        vip.owner
-          ? createElement("a", { href: buildDetailUrl("node", vip.owner) }, vip.owner)
-          : describeMissingOwner(vip),
-      ],
-      ["Why", vip.why || describeMoveReason(vip)],
-      [
-        "Pinned",
-        vip.pinned
-          ? [
-              `to ${vip.pinned} until you run:`,
-              createCommandBox({ command: `vipctl vip set ${name} --unpin` }),
-            ]
-          : null,
-      ],
-      ["Address", vip.address],
-      ["Interface", vip.dev],
-      ["Not serving", vip.serving_why],
-      ["Units", vip.unit && formatVipUnits(vip)],
-      ["Group", vip.group],
-      ["Last move", createAgeElement(vip.since_ms)],
-      ["Other hosts", why.hosts],
-    ]),
-    createElement("h3", {}, vip.owner || vip.state === "unknown" ? "Why it is on this node" : "Why no node holds it"),
-    createElement("ul", { class: "reasons" }, createPlacementReasons(why.nodes || [])),
-    (why.checks || []).length > 0
-      ? [
-          createElement("h3", {}, "Checks"),
-          createElement(
-            "ul",
-            { class: "reasons" },
-            why.checks.map((check) =>
-              createReasonItem(
-                check.fails.length > 0 ? "bad" : "good",
-                check.name,
-                check.fails.length > 0
-                  ? `: fails on ${formatNameList(check.fails, 8)}`
-                  : `: passes on ${formatCount(check.passes.length, "node")}`,
-              ),
-            ),
-          ),
-        ]
-      : null,
-    history.length > 0
-      ? [
-          createElement("h3", {}, "History"),
-          createElement(
-            "ol",
-            { class: "events" },
-            history.map((row) => createEventItem({ row, moves: row.kind === "move" ? [row] : [] })),
-          ),
-        ]
-      : null,
+    createElement("h3", {}, "Clients since the VIP came to its node"),
+    clients.length > 0
+      ? createTable(["Port", "Attempts", "Answers", "Refusals"], clients.map(createClientRow))
+      : createElement("p", {}, "No client has tried to connect."),
   ];
 }
 
-async function loadNodeDetails(name) {
-  const path = encodeURIComponent(name);
-  const why = await fetchApiJson(`explain/node/${path}`);
-  const { node } = why;
-  const gone = STATE_TONES[node.status] === "bad" || node.status === "unknown",
-    at = getNodeStateTime(node, known.status?.problems);
-  const plan = gone
-    ? null
-    : await fetchApiJson(`plan?fail=${path}`).catch((error) => ({ error: error.message }));
-  const filterVipsByNode = () => {
-    getElement("vip-text").value = name;
-    view.from = 0;
-    renderVipTable();
-  };
+function createVipFacts(vip, explanation) {
+  const holder = getHolder(vip);
+  const unpin = createCommandBox({ command: `vipctl vip set ${vip.name} --unpin` });
+  return createFactList([
+    ["State", [createVipStateBadge(vip), " ", createSinceText(vip.state_since_ms)]],
+    ["Held by", holder ? createDetailLink("node", holder) : describeHolder(vip)],
+    ["Assigned to", vip.owner && !holder ? createDetailLink("node", vip.owner) : null],
+    ["Why", vip.why || describeMoveReason(vip)],
+    ["Kind", [describeKind(vip), vip.becoming_exclusive && ", but not on every node yet"]],
+    ["Pinned", vip.pinned && [`to ${vip.pinned} until you run:`, unpin]],
+    ["Address", vip.address],
+    ["Interface", vip.dev],
+    ["Not serving", vip.serving_why],
+    ["Units", vip.unit && formatVipUnits(vip)],
+    ["Group", vip.group],
+    ["Last move", createAgeElement(vip.since_ms)],
+    ["Other hosts", explanation?.hosts],
+  ]);
+}
+
+function createVipDetails(vip) {
+  const explanation = getPartValue("explanation");
+  const history = vip.history.map((row) =>
+    createEventItem({ row, moves: row.kind === "move" ? [row] : [] }, { isLinked: false }),
+  );
   return [
-    createProblemListFor("node", name),
+    createProblemListFor("vip", vip.name),
+    createVipFacts(vip, explanation),
+    createClientSection(vip),
+    createSection(
+      getHolder(vip) ? "Why it is on this node" : "Which node could hold it",
+      createPlacementReasons(explanation?.nodes ?? []),
+    ),
+    createSection("Checks", (explanation?.checks ?? []).map(createCheckVerdict)),
+    createSection("History", history.reverse(), "events"),
+  ];
+}
+
+function createPlannedMoves({ moves, rows }) {
+  const shown = rows.slice(0, PLAN_ROWS_SHOWN_MAX).map((row) => `${row.vip} to ${row.to}`);
+  return createReasonItem(
+    "calm",
+    formatCount(moves, "VIP"),
+    " would move to other nodes",
+    shown.length > 0 && `: ${shown.join(", ")}`,
+    moves > shown.length && ", …",
+  );
+}
+
+/* Creates the list items that say what the failure of a node would cause. */
+function createPlanItems(plan) {
+  if (plan.error) {
+    return [createReasonItem("calm", "", plan.error)];
+  }
+  const nowhere =
+    plan.nowhere.length > 0 &&
+    createReasonItem("bad", "", `No node could hold ${formatNameList(plan.nowhere, PLAN_ROWS_SHOWN_MAX)}`);
+  if (!plan.quorum) {
+    return [createReasonItem("bad", "", describeLossOfQuorum(model.status)), nowhere];
+  }
+  return [
+    createReasonItem("good", "", `${plan.voters_left} of ${plan.voters} voters would remain, which is a quorum`),
+    nowhere,
+    createPlannedMoves(plan),
+    plan.services
+      .slice(0, PLAN_ROWS_SHOWN_MAX)
+      .map((service) => createReasonItem("calm", `Service ${service.name}: `, service.text)),
+  ];
+}
+
+function createNodeDetails({ node, can_hold: canHold, checks }) {
+  const isGone = STATE_TONES[node.status] === "bad" || node.status === "unknown";
+  const plan = isGone ? null : getPartValue("plan");
+  const vipsLink = createElement(
+    "a",
+    { href: "#vips", "data-node": node.name, onclick: ({ target }) => filterVipsByHolder(target.dataset.node) },
+    formatCount(node.vips, "VIP"),
+  );
+  return [
+    createProblemListFor("node", node.name),
     createFactList([
-      [
-        "Status",
-        [
-          createBadge(node.status),
-          at > 0 ? [` since ${formatTimeOrDate(at)} (`, createAgeElement(at), ")"] : null,
-        ].flat(),
-      ],
+      ["Status", [createBadge(node.status), node.since_ms > 0 && [" ", createSinceText(node.since_ms)]]],
       ["Why", node.why],
-      [
-        "VIPs",
-        createElement("a", { href: "#vips", onclick: filterVipsByNode }, formatCount(node.vips, "VIP")),
-      ],
+      ["VIPs", vipsLink],
       ["Role", `${node.witness ? "witness, " : ""}${node.role}${node.leader ? ", leader" : ""}`],
       ["Address", node.address],
       ["Version", node.version],
       ["Elsewhere", createNodePageLink(node)[0]],
     ]),
-    createElement("h3", {}, why.can_hold ? "This node can hold VIPs" : "This node cannot hold VIPs"),
-    createElement(
-      "ul",
-      { class: "reasons" },
-      (why.checks || [])
-        .filter((check) => !gone || !check.ok)
+    createSection(
+      canHold ? "This node can hold VIPs" : "This node cannot hold VIPs",
+      checks
+        .filter((check) => !isGone || !check.ok)
         .map((check) => createReasonItem(check.ok ? "good" : "bad", "", check.text)),
     ),
-    gone
-      ? null
-      : [
-          createElement("h3", {}, "If this node fails"),
-          plan.error
-            ? createElement("p", {}, plan.error)
-            : createElement(
-                "ul",
-                { class: "reasons" },
-                createReasonItem(
-                  plan.quorum ? "good" : "bad",
-                  "",
-                  plan.quorum
-                    ? `${plan.voters_left} of ${plan.voters} voters would remain, which is a quorum`
-                    : describeLossOfQuorum(known.status),
-                ),
-                plan.nowhere.length > 0
-                  ? createReasonItem("bad", "", `No node could hold ${formatNameList(plan.nowhere, 8)}`)
-                  : null,
-                plan.quorum
-                  ? createReasonItem(
-                      "calm",
-                      formatCount(plan.moves, "VIP"),
-                      " would move to other nodes",
-                      plan.rows.length > 0
-                        ? `: ${plan.rows
-                            .slice(0, 8)
-                            .map((row) => `${row.vip} to ${row.to}`)
-                            .join(", ")}${plan.moves > 8 ? ", …" : ""}`
-                        : "",
-                    )
-                  : null,
-                (plan.quorum ? plan.services || [] : [])
-                  .slice(0, 8)
-                  .map((row) => createReasonItem("calm", `Service ${row.name}: `, row.text)),
-              ),
-        ],
+    plan && createSection("If this node fails", createPlanItems(plan)),
   ];
 }
 
-let shownFragment = ""; /* the URL fragment that the dialog currently shows */
+function createCheckDetails(check) {
+  const interval = formatPreciseDuration(check.every_ms);
+  return [
+    createFactList([
+      ["Checks", `${check.kind} ${check.target}`],
+      ["Runs", `every ${interval}, with a timeout of ${formatPreciseDuration(check.timeout_ms)}`],
+      ["Results", createElement("div", { class: "steps" }, createCheckBadges(check))],
+      ["Needed by", formatNameList(check.required_by, NODES_NAMED_MAX) || "nothing"],
+    ]),
+    createSection(
+      "Output where it fails",
+      createCheckOutputs(check).map((output) => createReasonItem("bad", "", output)),
+    ),
+  ];
+}
 
-async function renderDetailDialog(force) {
-  const [, kind, name] = /^#(vip|node)\/(.+)$/.exec(location.hash) || [];
+const DETAIL_CREATORS = { vip: createVipDetails, node: createNodeDetails, check: createCheckDetails };
+
+function createDetails(kind) {
+  const object = getPartValue("detail");
+  if (!object) {
+    return createElement("p", {}, "…");
+  }
+  if (object.error) {
+    return [createElement("p", {}, createElement("strong", {}, object.error)), createElement("p", {}, object.hint)];
+  }
+  return DETAIL_CREATORS[kind](object);
+}
+
+function renderDetailDialog() {
   const dialog = getElement("detail");
-  const same = shownFragment === location.hash;
-  shownFragment = location.hash;
-  if (!kind) {
+  if (!view.detail) {
     dialog.close();
     return;
   }
-  if (same && dialog.open && !force) {
-    return;
-  }
-  let title = name;
-  try {
-    title = decodeURIComponent(name);
-  } catch (error) {
-    /* A URL that was typed by hand may have invalid escapes. The name is then used as it is. */
-  }
+  renderChildren(getElement("detail-title"), view.detail.name);
+  renderChildren(getElement("detail-body"), createDetails(view.detail.kind));
   if (!dialog.open) {
     dialog.showModal();
-  }
-  if (!same) {
-    getElement("detail-title").textContent = title;
-    getElement("detail-body").replaceChildren(createElement("p", {}, "…"));
-    dialog.scrollTop = 0;
     getElement("detail-title").focus();
   }
-  const asked = shownFragment;
-  let parts;
+}
+
+/* Returns the kind and the name of the object that the page's URL names, or null. */
+function parseDetailUrl() {
+  const [, kind, name] = /^#(vip|node|check)\/(.+)$/.exec(location.hash) ?? [];
+  if (!kind) {
+    return null;
+  }
   try {
-    if (kind === "vip") {
-      parts = await loadVipDetails(title);
-    } else {
-      parts = await loadNodeDetails(title);
-    }
-  } catch (error) {
-    parts = [
-      createElement("p", {}, createElement("strong", {}, error.message)),
-      error.hint ? createElement("p", {}, error.hint) : null,
-    ];
+    return { kind, name: decodeURIComponent(name) };
+  } catch {
+    return { kind, name }; /* A URL that was typed by hand may have invalid escapes. */
   }
-  if (shownFragment === asked) {
-    getElement("detail-body").replaceChildren(...parts.flat().filter(Boolean));
-  }
+}
+
+function closeDetailDialog() {
+  history.replaceState(null, "", location.pathname);
+  changeView({ detail: null });
 }
 
 function setUpDetailDialog() {
   const dialog = getElement("detail");
-  const clearDetailUrl = () => {
-    if (/^#(vip|node)\//.test(location.hash)) {
-      history.replaceState(null, "", location.pathname);
-      shownFragment = "";
-    }
-  };
-  dialog.addEventListener("close", clearDetailUrl);
-  dialog.addEventListener("click", (event) => {
-    if (event.target === dialog) {
-      dialog.close();
+  dialog.addEventListener("cancel", closeDetailDialog);
+  dialog.addEventListener("click", ({ target }) => {
+    if (target === dialog || target.id === "detail-close") {
+      closeDetailDialog();
     }
   });
-  getElement("detail-close").addEventListener("click", () => dialog.close());
-  window.addEventListener("hashchange", () => renderDetailDialog(false));
+  window.addEventListener("hashchange", () => {
+    changeView({ detail: parseDetailUrl() });
+    dialog.scrollTop = 0;
+  });
+  view.detail = parseDetailUrl();
 }

@@ -2,105 +2,92 @@
  * list with the newest event first. Events with a common cause share one line, as in `vipctl events`. */
 
 const CHART_BARS = 96; /* number of bars in the chart; for a day, each bar covers 15 minutes */
-const EVENT_LINES_DEFAULT = 15;
-let eventLinesShown = EVENT_LINES_DEFAULT;
+
+/* This table says which kind of object the subject of an event is, by the kind of the event. */
+const SUBJECT_KINDS = [
+  ["check", /^(check|role)-/],
+  ["vip", /^(vip|conflict|unit|not)-|^(move|outage|refused|accepted|reached|unreached|repaired)$/],
+  ["node", /^(node-|fence|services-)|^(admit|clear|drain|undrain|leave|leader|links|return|takeover|voter|no-voter)$/],
+];
 
 const isFaultEvent = (event) => event.severity !== "info" && !isRecoveryEvent(event);
 
 /* The recovery of a unit resolves no alert, so its `over` is false. */
 const isRecoveryEvent = (event) => event.over || event.kind === "unit-runs";
 
-function renderEventChart(events) {
-  const end = Date.now(),
-    start = getPeriodStart(),
-    slice = (end - start) / CHART_BARS;
-  const slices = Array.from({ length: CHART_BARS }, () => ({ planned: 0, failed: 0, changes: [] }));
+const formatChartTime = (ms) =>
+  view.period === "week" ? `${formatWeekday(ms)} ${formatClockTime(ms)}` : formatClockTime(ms);
+
+/* Divides the time from `start` to `end` among the bars, and counts the moves and changes in each. */
+function sliceEvents(events, start, end) {
+  const width = (end - start) / CHART_BARS;
+  const slices = Array.from({ length: CHART_BARS }, (_, index) => ({
+    time: `${formatChartTime(start + index * width)} to ${formatChartTime(start + (index + 1) * width)}`,
+    planned: 0,
+    failed: 0,
+    changes: [],
+  }));
   for (const event of events) {
-    const of = slices[Math.min(Math.floor((event.at_ms - start) / slice), CHART_BARS - 1)];
-    if (of && event.kind === "move") {
-      of[isFaultEvent(event) ? "failed" : "planned"]++;
-    } else if (of && event.who) {
-      of.changes.push(event.text);
+    const slice = slices[Math.max(0, Math.min(Math.floor((event.at_ms - start) / width), CHART_BARS - 1))];
+    if (event.kind === "move") {
+      slice[isFaultEvent(event) ? "failed" : "planned"]++;
+    } else if (event.who) {
+      slice.changes.push(event.text);
     }
   }
-  const formatChartTime = (ms) =>
-    period === "week"
-      ? `${new Date(ms).toLocaleDateString("en", { weekday: "short" })} ${formatClockTime(ms)}`
-      : formatClockTime(ms);
-  const planned = slices.reduce((sum, of) => sum + of.planned, 0),
-    failed = slices.reduce((sum, of) => sum + of.failed, 0),
-    changes = slices.reduce((sum, of) => sum + of.changes.length, 0);
-  const partly = known.complete > start;
-  renderIfChanged(getElement("chart"), [period, slices, formatChartTime(end - (end % 900000))], () => {
-    const most = Math.sqrt(Math.max(1, ...slices.map((of) => of.planned + of.failed)));
-    const bars = [];
-    for (const [i, of] of slices.entries()) {
-      const all = of.planned + of.failed,
-        height = all === 0 ? 0 : Math.max(4, (80 * Math.sqrt(all)) / most),
-        red = (height * of.failed) / (all || 1);
-      const time = `${formatChartTime(start + i * slice)} to ${formatChartTime(start + (i + 1) * slice)}`,
-        moves = `${time}: ${formatCount(all, "move")}, ${of.failed} after failures`;
-      for (const [name, size, top, text] of [
-        ["unplanned", red, 88 - red, moves],
-        ["planned", height - red, 88 - height, moves],
-        ["change", of.changes.length > 0 ? 4 : 0, 0, `${time}: ${formatNameList(of.changes, 3)}`],
-      ]) {
-        if (size > 0) {
-          bars.push(
-            createElement(
-              "rect",
-              { class: name, x: i * 10 + 1, y: top, width: 8, height: size, rx: 1.5 },
-              createElement("title", {}, text),
-            ),
-          );
-        }
-      }
-    }
-    const label = `Moves of the last ${period}: ${planned} planned, ${failed} after a failure; ${formatCount(changes, "change")} by users`;
-    return [
-      createElement(
-        "svg",
-        {
-          viewBox: `0 0 ${CHART_BARS * 10} 90`,
-          preserveAspectRatio: "none",
-          role: "img",
-          "aria-label": label,
-        },
-        createElement("line", { class: "floor", x1: 0, x2: CHART_BARS * 10, y1: 89, y2: 89 }),
-        bars,
-      ),
-      createElement(
-        "div",
-        { class: "hours", "aria-hidden": "true" },
-        [0, 1, 2, 3, 4].map((part) =>
-          createElement("span", {}, part === 4 ? "now" : formatChartTime(start + (part * (end - start)) / 4)),
-        ),
-      ),
-    ];
-  });
-  renderIfChanged(getElement("chart-legend"), [planned, failed, changes, partly, known.complete], () =>
-    [
-      createElement("span", {}, createElement("i"), `${formatCount(planned, "planned move")}`),
-      createElement(
-        "span",
-        {},
-        createElement("i", { class: "unplanned" }),
-        `${formatCount(failed, "move")} after failures`,
-      ),
-      createElement(
-        "span",
-        {},
-        createElement("i", { class: "change" }),
-        `${formatCount(changes, "change")} by users`,
-      ),
-      partly
-        ? createElement(
-            "span",
-            {},
-            `shown only from ${formatClockTime(known.complete, true)}: there are too many events to show all`,
-          )
-        : null,
-    ].filter(Boolean),
+  return slices;
+}
+
+function createChartBar({ time, planned, failed, changes }, index, mostMoves) {
+  const all = planned + failed;
+  const height = all === 0 ? 0 : Math.max(4, 80 * Math.sqrt(all / mostMoves));
+  const red = (height * failed) / (all || 1);
+  const moves = `${time}: ${formatCount(all, "move")}, ${failed} after failures`;
+  const createRectangle = (name, top, size, text) =>
+    createElement(
+      "rect",
+      { class: name, x: index * 10 + 1, y: top, width: 8, height: size, rx: 1.5 },
+      createElement("title", {}, text),
+    );
+  return [
+    failed > 0 && createRectangle("unplanned", 88 - red, red, moves),
+    planned > 0 && createRectangle("planned", 88 - height, height - red, moves),
+    changes.length > 0 && createRectangle("change", 0, 4, `${time}: ${formatNameList(changes, 3)}`),
+  ];
+}
+
+function renderEventChart(events) {
+  const end = model.statusAt;
+  const start = end - PERIOD_HOURS[view.period] * 3600000;
+  const slices = sliceEvents(events, start, end);
+  const mostMoves = Math.max(...slices.map((slice) => slice.planned + slice.failed));
+  const sum = (read) => slices.reduce((total, slice) => total + read(slice), 0);
+  const legend = {
+    planned: formatCount(sum((slice) => slice.planned), "planned move"),
+    unplanned: `${formatCount(sum((slice) => slice.failed), "move")} after failures`,
+    change: `${formatCount(sum((slice) => slice.changes.length), "change")} by users`,
+  };
+  const label = `The last ${view.period}: ${Object.values(legend).join(", ")}`;
+  const times = [0, 1, 2, 3].map((quarter) => formatChartTime(start + (quarter * (end - start)) / 4));
+  renderChildren(
+    getElement("chart"),
+    createElement(
+      "svg",
+      { viewBox: `0 0 ${CHART_BARS * 10} 90`, preserveAspectRatio: "none", role: "img", "aria-label": label },
+      createElement("line", { class: "floor", x1: 0, x2: CHART_BARS * 10, y1: 89, y2: 89 }),
+      slices.map((slice, index) => createChartBar(slice, index, mostMoves)),
+    ),
+    createElement(
+      "div",
+      { class: "hours", "aria-hidden": "true" },
+      [...times, formatChartTime(end)].map((time) => createElement("span", {}, time)),
+    ),
+  );
+  renderChildren(
+    getElement("chart-legend"),
+    Object.entries(legend).map(([name, text]) => createElement("span", {}, createElement("i", { class: name }), text)),
+    events.length === EVENTS_MAX &&
+      createElement("span", {}, `shown only from ${formatClockTime(events[0].at_ms, true)}: there are too many events`),
   );
 }
 
@@ -160,12 +147,16 @@ function formatEventGroupMessage({ row, moves }) {
   return row === moves[0] ? `${what}: ${row.why || describeMoveReason(row)}` : `${row.text}; ${what}`;
 }
 
-/* Returns the name of the one VIP that a group of events is about, or null if there is no such VIP. */
-function getEventVipName({ row, moves }) {
+/* Returns the kind and the name of the object that a group of events is about. */
+function getEventSubject({ row, moves }) {
   if (moves.length === 1) {
-    return moves[0].subject;
+    return ["vip", moves[0].subject];
   }
-  return row.kind.startsWith("vip-") ? row.subject : null;
+  if (moves.length > 1) {
+    return ["node", moves[0].from];
+  }
+  const [kind] = SUBJECT_KINDS.find(([, pattern]) => pattern.test(row.kind)) ?? [];
+  return [kind, row.subject];
 }
 
 function createSeverityBadge(event) {
@@ -175,27 +166,27 @@ function createSeverityBadge(event) {
   return isRecoveryEvent(event) ? createBadge("over", "good") : createElement("span");
 }
 
-function createEventItem(group) {
-  const { row, moves } = group;
-  const names =
-    moves.length > 1
-      ? formatNameList(
-          moves.map((move) => move.subject),
-          3,
-        )
-      : null;
-  const notes = [
-    names,
-    moves.length === 1 && moves[0].held_ms !== undefined
-      ? `held after ${formatPreciseDuration(moves[0].held_ms)}`
-      : null,
-    row.took_ms !== undefined && row.kind !== "outage" ? `took ${formatPreciseDuration(row.took_ms)}` : null,
-    row.kind === "outage" ? `for ${formatPreciseDuration(row.until - row.from)}` : null,
-    row.who ? `by ${row.who}` : null,
+/* Returns the durations that the daemon has measured. Each says what it covers, because none of a move's
+ * durations is the whole gap that clients saw. */
+function listEventDurations({ row, moves }) {
+  const heldMs = moves.length === 1 ? moves[0].held_ms : undefined;
+  const verb = row.kind === "outage" ? "lasted" : "took";
+  return [
+    row.silent_ms !== undefined && `no heartbeat for ${formatPreciseDuration(row.silent_ms)}`,
+    heldMs !== undefined && `held ${formatPreciseDuration(heldMs)} after the move began`,
+    row.took_ms !== undefined && `${verb} ${row.at_most ? "at most " : ""}${formatPreciseDuration(row.took_ms)}`,
   ];
+}
+
+function createEventItem(group, { isLinked }) {
+  const { row, moves } = group;
   const text = formatEventGroupMessage(group);
-  const vip = getEventVipName(group);
-  const node = moves.length > 0 ? moves[0].from : row.subject;
+  const movedVips = moves.map((move) => move.subject);
+  const notes = [
+    moves.length > 1 && formatNameList(movedVips, SIMILAR_SHOWN_MAX),
+    ...listEventDurations(group),
+    row.who && `by ${row.who}`,
+  ];
   return createElement(
     "li",
     {},
@@ -207,74 +198,51 @@ function createEventItem(group) {
     createElement(
       "div",
       { class: "text" },
-      vip ? linkNameInMessage(text, "vip", vip) : linkNameInMessage(text, "node", node),
+      isLinked ? linkNameInMessage(text, ...getEventSubject(group)) : text,
       createElement("div", { class: "note" }, notes.filter(Boolean).join(" · ")),
     ),
     createSeverityBadge(row),
   );
 }
 
-function renderEventList() {
-  const events = [...known.events.values()].sort((a, b) => a.number - b.number);
-  const moves = events.filter((event) => event.kind === "move");
-  const all = document.querySelector("input[name=kind]:checked").value === "all";
+/* Creates the items for groups of events, with a heading before each earlier day. */
+function createEventItems(groups) {
+  const items = [];
+  let lastDay = formatDate(Date.now());
+  for (const group of groups) {
+    const day = formatDate(group.row.at_ms);
+    if (day !== lastDay) {
+      items.push(createElement("li", { class: "day" }, day));
+    }
+    lastDay = day;
+    items.push(createEventItem(group, { isLinked: true }));
+  }
+  return items;
+}
+
+function renderEventList(events) {
   const groups = groupEventsByCause(events).filter(
-    (group) => all || group.moves.length > 0 || group.row.severity !== "info",
+    (group) => view.showsAllEvents || group.moves.length > 0 || group.row.severity !== "info",
   );
-  const today = formatDate(Date.now());
-  renderEventChart(events);
-  getElement("events-count").textContent = formatCount(moves.length, "move");
-  getElement("event-more").hidden = groups.length <= eventLinesShown;
-  renderIfChanged(
+  const moves = formatCount(events.filter((event) => event.kind === "move").length, "move");
+  const nothing = view.showsAllEvents ? "Nothing happened" : "Nothing moved or failed";
+  renderChildren(getElement("events-count"), events.length === EVENTS_MAX ? `at least ${moves}` : moves);
+  getElement("event-more").hidden = groups.length <= view.eventLines;
+  renderChildren(
     getElement("event-list"),
-    [
-      period,
-      all,
-      eventLinesShown,
-      today,
-      groups.slice(0, eventLinesShown).map(({ row, moves: of }) => [row.number, of.length]),
-    ],
-    () => {
-      let last = today;
-      const lines = [];
-      for (const group of groups.slice(0, eventLinesShown)) {
-        const of = formatDate(group.row.at_ms);
-        if (of !== last) {
-          lines.push(createElement("li", { class: "day" }, of));
-        }
-        last = of;
-        lines.push(createEventItem(group));
-      }
-      return lines.length > 0
-        ? lines
-        : [
-            createElement(
-              "li",
-              { class: "none" },
-              all
-                ? `Nothing happened in the last ${period}.`
-                : `Nothing moved or failed in the last ${period}.`,
-            ),
-          ];
-    },
+    createEventItems(groups.slice(0, view.eventLines)),
+    groups.length === 0 && createElement("li", { class: "none" }, `${nothing} in the last ${view.period}.`),
   );
 }
 
 function setUpEventControls() {
-  for (const choice of document.querySelectorAll("input[name=range]")) {
-    choice.addEventListener("change", () => {
-      eventLinesShown = EVENT_LINES_DEFAULT;
-      selectEventPeriod(choice.value);
-    });
-  }
-  for (const choice of document.querySelectorAll("input[name=kind]")) {
-    choice.addEventListener("change", () => {
-      eventLinesShown = EVENT_LINES_DEFAULT;
-      renderEventList();
-    });
-  }
-  getElement("event-more").addEventListener("click", () => {
-    eventLinesShown += 4 * EVENT_LINES_DEFAULT;
-    renderEventList();
-  });
+  getElement("event-period").addEventListener("change", ({ target }) =>
+    changeView({ period: target.value, eventLines: EVENT_LINES_DEFAULT }),
+  );
+  getElement("event-kind").addEventListener("change", ({ target }) =>
+    changeView({ showsAllEvents: target.value === "all", eventLines: EVENT_LINES_DEFAULT }),
+  );
+  getElement("event-more").addEventListener("click", () =>
+    changeView({ eventLines: view.eventLines + 4 * EVENT_LINES_DEFAULT }),
+  );
 }

@@ -1,60 +1,15 @@
-/* Renders the overview of the cluster: the age of the data, problems, key figures, operations in progress,
- * nodes, checks and services. */
+/* Renders the overview of the cluster: problems, key figures, operations in progress, nodes, checks and
+ * services. */
 
-const buildFaviconUrl = (colour) =>
-  `data:image/svg+xml,<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16"><circle cx="8" cy="8" r="7" fill="${colour}"/></svg>`.replace(
-    "#",
-    "%23",
-  );
 const SIMILAR_SHOWN_MAX = 3; /* number of similar problems, or of names in a list, that are shown individually */
+const LOSSES_SHOWN_MAX = 5;
+const NODES_NAMED_MAX = 12; /* A larger cluster is shown in a compact form. */
 
-function renderDataAge() {
-  const age = Date.now() - known.at;
-  const lost = known.status && age > CONNECTION_LOST_MS && !known.away;
-  const text = getElement("live");
-  let banner = null;
-  if (known.away) {
-    banner = [
-      known.status
-        ? `vipd is not responding: the data shown is ${formatRoughDuration(age)} old`
-        : "vipd is not responding",
-      `${known.away.error}. ${known.away.hint || ""}`,
-    ];
-  } else if (lost) {
-    banner = [
-      `No connection to the web server: the data shown is ${formatRoughDuration(age)} old`,
-      `As of ${formatClockTime(known.at, true)}. The page reconnects automatically.`,
-    ];
-  }
-  document.body.classList.toggle("old", Boolean(banner));
-  document.body.classList.toggle("empty", !known.status);
-  if (banner) {
-    text.dataset.is = "old";
-    text.textContent = known.status ? `${formatRoughDuration(age)} old` : "no answer";
+function rememberExpansion({ target }) {
+  if (target.open) {
+    view.expandedProblemKinds.add(target.dataset.kind);
   } else {
-    text.dataset.is = known.status ? "live" : "waiting";
-    text.textContent = known.status ? "live" : "connecting";
-  }
-  getElement("age").hidden = !banner;
-  if (banner) {
-    /* The elements are reused, so that a screen reader does not announce the banner again every second. */
-    if (getElement("age").children.length === 0) {
-      getElement("age").append(createElement("strong"), createElement("span"));
-    }
-    getElement("age").firstChild.textContent = banner[0];
-    getElement("age").lastChild.textContent = banner[1];
-  } else {
-    getElement("age").replaceChildren();
-  }
-}
-
-const expandedProblemKinds = new Set(); /* the kinds of problem whose list the user has expanded */
-
-function rememberExpansion(kind, isOpen) {
-  if (isOpen) {
-    expandedProblemKinds.add(kind);
-  } else {
-    expandedProblemKinds.delete(kind);
+    view.expandedProblemKinds.delete(target.dataset.kind);
   }
 }
 
@@ -76,10 +31,7 @@ function createProblemList(problems) {
             { class: "more" },
             createElement(
               "details",
-              {
-                open: expandedProblemKinds.has(of),
-                ontoggle: ({ target }) => rememberExpansion(of, target.open),
-              },
+              { "data-kind": of, open: view.expandedProblemKinds.has(of), ontoggle: rememberExpansion },
               createElement("summary", {}, `${kind.length - SIMILAR_SHOWN_MAX} more of this kind`),
               createElement(
                 "ul",
@@ -133,7 +85,7 @@ function createNextStep(summary) {
  * node's address, because only then can the other node's page be expected at that node's address. */
 function createNodePageLink({ name, address }) {
   const stripPort = (at) => at.replace(/:\d+$/, ""),
-    own = known.status.nodes.find((node) => node.name === known.status.node);
+    own = model.status.nodes.find((node) => node.name === model.status.node);
   return own && own.name !== name && stripPort(own.address) === location.hostname
     ? [
         createElement(
@@ -154,64 +106,60 @@ function describeScopeOfRedundancy({ vips, problems }) {
   return vips.unheld > 0 ? " for the VIPs that are held" : "";
 }
 
-/* Returns a sentence about which node failures the cluster would survive. */
+/* Returns what the failure of one node would cost, in the words of `vipctl status`. */
+function describeLoss(status, { node, quorum, unheld, vips, service, standby }) {
+  if (!quorum && !status.all_stateless) {
+    const lostVips = status.has_stateless ? "exclusive VIPs" : "VIPs";
+    return status.pair
+      ? `If ${node} fails, ${lostVips} are down until you run vipctl takeover.`
+      : `If ${node} fails, the cluster loses its quorum and all ${lostVips} go down.`;
+  }
+  if (unheld > 0) {
+    const more = unheld > vips.length ? ` and ${unheld - vips.length} more` : "";
+    return `If ${node} fails, no node can hold ${vips.join(", ")}${more}.`;
+  }
+  if (standby) {
+    return `If ${node} fails, ${standby} may take over, and all backends of service ${service} fail their check there.`;
+  }
+  return `If ${node} fails, service ${service} has no working backend.`;
+}
+
+/* Returns sentences about which node failures the cluster would survive. */
 function describeRedundancy(status) {
   const { survives, losses, pair } = status;
   if (survives) {
     const assumption = pair?.gateway ? ", if the gateway stays up" : "";
-    return `Redundancy is OK${describeScopeOfRedundancy(status)}: any one node can fail${assumption}.`;
+    return [`Redundancy is OK${describeScopeOfRedundancy(status)}: any one node can fail${assumption}.`];
   }
   if (survives !== false) {
-    return "Redundancy is unknown at the moment.";
+    return ["Redundancy is unknown at the moment."];
   }
-  const losesQuorum = !status.all_stateless && losses.some((loss) => loss.quorum === false);
-  const lostVips = status.has_stateless ? "exclusive VIPs" : "VIPs";
-  if (pair && losesQuorum) {
-    return `If one of the two nodes fails, its ${lostVips} are down until you run vipctl takeover.`;
+  const sentences = losses.slice(0, LOSSES_SHOWN_MAX).map((loss) => describeLoss(status, loss));
+  if (losses.length > LOSSES_SHOWN_MAX) {
+    sentences.push(`Other nodes whose failure would take VIPs down: ${losses.length - LOSSES_SHOWN_MAX}`);
   }
-  const names = formatNameList(
-    losses.map((loss) => loss.node),
-    SIMILAR_SHOWN_MAX,
-  );
-  const condition = losses.length === 1 ? `If ${names} failed` : `If any one of ${names} failed`;
-  if (losesQuorum) {
-    return `${condition}, the cluster would lose its quorum and all ${lostVips} would be down.`;
-  }
-  const vips = [...new Set(losses.flatMap((loss) => loss.vips))];
-  if (vips.length === 0 && losses.every((loss) => loss.standby !== undefined)) {
-    const { standby, service } = losses[0];
-    return `If ${losses[0].node} failed, ${standby} could take over, and all backends of ${service} fail their check there.`;
-  }
-  if (vips.length === 0) {
-    const services = [...new Set(losses.map((loss) => loss.service))];
-    return `${condition}, ${formatNameList(services, SIMILAR_SHOWN_MAX)} would have no working backend.`;
-  }
-  return `${condition}, no node could hold ${formatNameList(vips, SIMILAR_SHOWN_MAX)}.`;
+  return sentences;
 }
-
-/* Returns the outages in the selected period, sorted by their start. */
-const getOutages = () =>
-  [...known.events.values()].filter((event) => event.kind === "outage").sort((a, b) => a.from - b.from);
 
 /* Returns for how many milliseconds some VIP was down. The outages of different VIPs may overlap. */
 function sumDowntime(outages) {
   let total = 0;
   let counted = 0;
-  for (const { from, until } of outages) {
+  for (const { from, until } of outages.toSorted((a, b) => a.from - b.from)) {
     total += Math.max(until - Math.max(from, counted), 0);
     counted = Math.max(counted, until);
   }
   return total;
 }
 
-const ICON_COLOURS = { good: "#2a9d5c", warn: "#d9822b", bad: "#d03b36" };
+const listShownProblems = (status) => status.problems.filter((problem) => !problem.duplicate);
 
-function getHealthTone(status, problems) {
+function getHealthTone(status) {
   const isCutOff = !status.quorum && !status.served_without_quorum;
-  if (status.vips.unheld > 0 || isCutOff || hasUnservedVip({ ...status, problems })) {
+  if (status.vips.unheld > 0 || isCutOff || hasUnservedVip(status)) {
     return "bad";
   }
-  return problems.length > 0 ? "warn" : "good";
+  return listShownProblems(status).length > 0 ? "warn" : "good";
 }
 
 function formatOutageDurations(outages) {
@@ -225,155 +173,92 @@ function formatOutageDurations(outages) {
     : ` · ${total}, longest ${formatPreciseDuration(Math.max(...durations))}`;
 }
 
-function renderHealthSummary(status) {
-  const { vips, nodes, services } = status;
-  const problems = (status.problems || []).filter((problem) => !problem.duplicate);
-  const is = getHealthTone(status, problems);
+const createFigure = (name, value, rest) =>
+  createElement(
+    "div",
+    {},
+    createElement("dt", {}, name),
+    createElement("dd", {}, value.toLocaleString("en"), createElement("small", {}, rest)),
+  );
+
+function createOutageFigure(status) {
+  /* During an upgrade, the leader may return events of every kind. */
+  const outages = getPartValue("outages")?.filter((event) => event.kind === "outage");
+  const name = `Outages, last ${view.period}`;
+  if (!outages) {
+    return createFigure(name, "?", "");
+  }
+  const rest = hasUnservedVip(status) ? " ended · one is ongoing" : formatOutageDurations(outages);
+  return createFigure(name, outages.length, rest);
+}
+
+function createKeyFigures(status) {
+  const { quorum, vips, nodes, services } = status;
   /* A drained node counts as up. */
   const up = nodes.filter((node) => STATE_TONES[node.status] !== "bad" && node.status !== "unknown").length;
-  const outages = getOutages();
-  renderIfChanged(
+  const enabled = vips.total - vips.disabled;
+  return createElement(
+    "dl",
+    { class: "figures aged" },
+    createFigure("VIPs held", quorum ? vips.held : "?", ` of ${enabled.toLocaleString("en")}`),
+    createFigure("Nodes up", quorum ? up : "?", ` of ${nodes.length}`),
+    services && createFigure("Backends up", quorum ? services.up : "?", ` of ${services.backends}`),
+    createOutageFigure(status),
+  );
+}
+
+function renderHealthSummary(status) {
+  const problems = listShownProblems(status);
+  const notes = status.quorum ? describeRedundancy(status) : [status.nodes.map(createNodePageLink)];
+  renderChildren(
     getElement("health"),
-    [
-      period,
-      vips,
-      up,
-      nodes.length,
-      status.survives,
-      status.losses,
-      status.cluster,
-      status.quorum,
-      status.outages,
-      status.served_without_quorum,
-      status.summary,
-      status.has_stateless,
-      status.all_stateless,
-      services,
-      outages,
-      problems,
-    ],
-    () => {
-      document.title = `${problems.length > 0 ? `(${problems.length}) ` : ""}${status.cluster} · vipd`;
-      getElement("icon").href = buildFaviconUrl(ICON_COLOURS[is]);
-      getElement("cluster").textContent = status.cluster;
-      return [
-        createElement(
-          "div",
-          { class: "health aged", "data-is": is },
-          createElement("p", { class: "headline" }, formatHealthHeadline({ ...status, problems })),
-          createNextStep(status.summary),
-          createElement(
-            "p",
-            { class: "under" },
-            status.quorum ? describeRedundancy({ ...status, problems }) : nodes.map(createNodePageLink),
-          ),
-          problems.length > 0 ? createProblemList(problems) : null,
-        ),
-        createElement(
-          "dl",
-          { class: "figures aged" },
-          [
-            [
-              "VIPs held",
-              status.quorum ? vips.held.toLocaleString("en") : "?",
-              ` of ${(vips.total - vips.disabled).toLocaleString("en")}`,
-            ],
-            ["Nodes up", status.quorum ? String(up) : "?", ` of ${nodes.length}`],
-            services ? ["Backends up", String(services.up), ` of ${services.backends}`] : null,
-            hasUnservedVip({ ...status, problems })
-              ? [`Outages, last ${period}`, String(outages.length + 1), " · one is ongoing"]
-              : [`Outages, last ${period}`, String(outages.length), formatOutageDurations(outages)],
-          ]
-            .filter(Boolean)
-            .map(([name, value, rest]) =>
-              createElement(
-                "div",
-                {},
-                createElement("dt", {}, name),
-                createElement("dd", {}, value, rest ? createElement("small", {}, rest) : ""),
-              ),
-            ),
-        ),
-      ];
-    },
+    createElement(
+      "div",
+      { class: "health aged", "data-is": getHealthTone(status) },
+      createElement("p", { class: "headline" }, formatHealthHeadline({ ...status, problems })),
+      createNextStep(status.summary),
+      notes.map((note) => createElement("p", { class: "under" }, note)),
+      problems.length > 0 ? createProblemList(problems) : null,
+    ),
+    createKeyFigures(status),
   );
 }
 
-/* Returns how many VIPs have left a draining node since its drain began (`left`), and how many it had in
- * total (`all`). */
-function computeDrainProgress(node) {
-  let begun = 0,
-    left = 0;
-  for (const event of known.events.values()) {
-    if ((event.kind === "drain" || event.kind === "leave") && event.subject === node.name) {
-      [begun, left] = [event.at_ms, 0];
-    } else if (begun > 0 && event.kind === "move" && event.from === node.name) {
-      left++;
-    }
-  }
-  return { left, all: left + node.vips };
-}
-
-function renderOperationsInProgress(status) {
-  const draining = status.nodes
-    .filter((node) => node.status === "draining")
-    .map((node) => ({ name: node.name, ...computeDrainProgress(node), vips: node.vips }));
-  const line = status.maintenance;
-  const steps = known.maintenance?.nodes || [];
-  getElement("progress").hidden = draining.length === 0 && !line;
-  renderIfChanged(getElement("progress"), [draining, line, steps.map((step) => step.state)], () =>
-    [
-      line
-        ? createElement(
-            "div",
-            { class: "work aged" },
-            createElement(
-              "strong",
-              {},
-              `Maintenance ${line.state}: ${line.done} of ${formatCount(line.n, "node")} done`,
-            ),
-            line.node
-              ? ` · ${line.node} ${line.step === "running" ? "is running the maintenance command" : `is ${line.step}`}`
-              : "",
-            line.why ? ` · ${line.why}` : "",
-            ` · by ${line.who}`,
-            createElement("progress", { max: line.n, value: line.done, "aria-label": "Nodes maintained" }),
-            steps.length > 0
-              ? createElement(
-                  "div",
-                  { class: "steps" },
-                  steps.map((step) => createBadge(`${step.name}: ${step.state}`, STATE_TONES[step.state])),
-                )
-              : null,
-          )
-        : null,
-      ...draining.map(({ name, left, all, vips }) =>
-        createElement(
-          "div",
-          { class: "work aged" },
-          createElement("strong", {}, `${name} is being drained`),
-          ` · ${formatCount(vips, "VIP")} still there, ${left.toLocaleString("en")} gone`,
-          createElement("progress", {
-            max: Math.max(1, all),
-            value: left,
-            "aria-label": `VIPs that have left ${name}`,
-          }),
-        ),
-      ),
-    ].filter(Boolean),
+function createMaintenanceProgress({ state, done, n, node, step, why, who }) {
+  const steps = getPartValue("maintenance")?.nodes ?? [];
+  return createElement(
+    "div",
+    { class: "work aged" },
+    createElement("strong", {}, `Maintenance ${state}: ${done} of ${formatCount(n, "node")} done`),
+    node ? ` · ${node} is ${step === "running" ? "running the maintenance command" : step}` : "",
+    why ? ` · ${why}` : "",
+    ` · by ${who}`,
+    createElement("progress", { max: n, value: done, "aria-label": "Nodes maintained" }),
+    createElement(
+      "div",
+      { class: "steps" },
+      steps.map((row) => createBadge(`${row.name}: ${row.state}`, STATE_TONES[row.state])),
+    ),
   );
 }
 
-/* Returns the time at which a node entered its state, or 0 if that is unknown. For a node that is down, the
- * time comes from the problem that reports the node. */
-function getNodeStateTime(node, problems) {
-  if (STATE_TONES[node.status] === "bad") {
-    return (
-      (problems || []).find((problem) => problem.check === "node" && problem.node === node.name)?.since_ms ||
-      0
-    );
-  }
-  return node.status === "unknown" ? 0 : node.since_ms;
+const createDrainProgress = ({ name, owns, kept_connections: kept }) =>
+  createElement(
+    "div",
+    { class: "work aged" },
+    createElement("strong", {}, `${name} is being drained`),
+    ` · ${formatCount(owns, "VIP")} still there`,
+    kept > 0 ? ` · ${formatCount(kept, "connection")} still open` : null,
+  );
+
+function renderOperationsInProgress({ nodes, maintenance }) {
+  const draining = nodes.filter((node) => node.status === "draining");
+  getElement("progress").hidden = draining.length === 0 && !maintenance;
+  renderChildren(
+    getElement("progress"),
+    maintenance && createMaintenanceProgress(maintenance),
+    draining.map(createDrainProgress),
+  );
 }
 
 /* Returns the sort key that puts failed nodes first, followed by nodes with a warning. */
@@ -391,187 +276,153 @@ function formatNodeRole(node, isCompact) {
   return isCompact ? "" : ` · ${node.role}`;
 }
 
-function renderNodeList({ nodes, problems }) {
-  const many = nodes.length > 12;
-  getElement("nodes-count").textContent = nodes.length;
-  getElement("node-list").classList.toggle("many", many);
-  const rows = nodes.map((node) => ({
-    name: node.name,
-    status: node.status,
-    leader: node.leader,
-    role: node.role,
-    vips: node.vips,
-    witness: node.witness,
-    address: node.address,
-    at: getNodeStateTime(node, problems),
-  }));
-  renderIfChanged(getElement("node-list"), rows, () =>
-    rows
-      .sort(
-        (a, b) =>
-          getNodeSortRank(a) - getNodeSortRank(b) || a.name.localeCompare(b.name, "en", { numeric: true }),
-      )
-      .map((node) =>
-        createElement(
-          "li",
-          { class: "aged", "data-is": STATE_TONES[node.status] },
-          createElement(
-            "a",
-            { href: buildDetailUrl("node", node.name) },
-            createElement(
-              "span",
-              { class: "name" },
-              createElement("span", {}, node.name),
-              createBadge(node.status),
-            ),
-            createElement(
-              "span",
-              { class: "what" },
-              node.witness ? "witness" : formatCount(node.vips, "VIP"),
-              formatNodeRole(node, many),
-            ),
-            node.at > 0 && (!many || node.status !== "up")
-              ? createElement(
-                  "span",
-                  { class: "what" },
-                  `since ${formatTimeOrDate(node.at)} (`,
-                  createAgeElement(node.at),
-                  ")",
-                )
-              : null,
-            createElement("span", { class: "what more" }, node.address),
-          ),
-        ),
+const createSinceText = (ms) => [`since ${formatTimeOrDate(ms)} (`, createAgeElement(ms), ")"];
+
+function createNodeCard(node, isCompact) {
+  const showsSince = node.since_ms > 0 && (!isCompact || node.status !== "up");
+  return createElement(
+    "li",
+    { class: "aged", "data-is": STATE_TONES[node.status] },
+    createElement(
+      "a",
+      { href: buildDetailUrl("node", node.name) },
+      createElement("span", { class: "name" }, createElement("span", {}, node.name), createBadge(node.status)),
+      createElement(
+        "span",
+        { class: "what" },
+        node.witness ? "witness" : formatCount(node.vips, "VIP"),
+        formatNodeRole(node, isCompact),
       ),
+      showsSince ? createElement("span", { class: "what" }, createSinceText(node.since_ms)) : null,
+      createElement("span", { class: "what more" }, node.address),
+    ),
   );
 }
 
-/* Renders one row for each health check, with its result on each node, followed by its output on the nodes
- * where it fails. In a large cluster only the failing nodes are named. */
+function renderNodeList({ nodes }) {
+  const isCompact = nodes.length > NODES_NAMED_MAX;
+  const sorted = nodes.toSorted(
+    (a, b) => getNodeSortRank(a) - getNodeSortRank(b) || nameCollator.compare(a.name, b.name),
+  );
+  renderChildren(getElement("nodes-count"), nodes.length);
+  getElement("node-list").classList.toggle("many", isCompact);
+  renderChildren(
+    getElement("node-list"),
+    sorted.map((node) => createNodeCard(node, isCompact)),
+  );
+}
+
+/* The daemon marks a row as `local` if it had no leader to ask. The results in such a row may be of any age. */
+const getKnownResult = (row, result) => (row.local ? "unknown" : result);
+
+/* Returns a check's results as pairs of a node and its result. */
+const listCheckResults = (check) =>
+  Object.entries(check.nodes).map(([node, result]) => [node, getKnownResult(check, result)]);
+
+const failsOnAnyNode = (check) => listCheckResults(check).some(([, result]) => result === "fails");
+
+/* Creates a badge for the result of a check on each node. A large cluster gets them only where it fails. */
+function createCheckBadges(check) {
+  const results = listCheckResults(check);
+  const createNodeBadge = ([node, result]) => createBadge(`${node}: ${result}`, STATE_TONES[result]);
+  if (results.length <= NODES_NAMED_MAX) {
+    return results.map(createNodeBadge);
+  }
+  const { fails = [], ...others } = Object.groupBy(results, ([, result]) => result);
+  return [
+    Object.entries(others).map(([result, nodes]) =>
+      createBadge(`${result} on ${formatCount(nodes.length, "node")}`, STATE_TONES[result]),
+    ),
+    fails.map(createNodeBadge),
+  ];
+}
+
+const createCheckOutputs = (check) =>
+  Object.entries(check.local ? {} : check.outputs).map(([node, output]) => [
+    createDetailLink("node", node),
+    ": ",
+    createElement("code", {}, output || "no output"),
+  ]);
+
+const createCheckRows = (check) => [
+  createElement(
+    "tr",
+    {},
+    createElement("th", { scope: "row" }, createDetailLink("check", check.name)),
+    createElement("td", {}, createElement("div", { class: "steps" }, createCheckBadges(check))),
+    createElement(
+      "td",
+      { "data-of": "needed" },
+      formatNameList(check.required_by, SIMILAR_SHOWN_MAX) || "nothing",
+    ),
+  ),
+  createCheckOutputs(check).map((output) =>
+    createElement("tr", { class: "output" }, createElement("td", { colspan: 3 }, output)),
+  ),
+];
+
 function renderCheckTable(checks) {
   getElement("check-section").hidden = getElement("to-checks").hidden = checks.length === 0;
-  getElement("checks-count").textContent = checks.length;
-  renderIfChanged(
+  renderChildren(getElement("checks-count"), checks.length);
+  renderChildren(
     getElement("check-table").tBodies[0],
-    checks.map(({ name, nodes, outputs, required_by }) => [name, nodes, outputs, required_by]),
-    () => {
-      const failsOnAnyNode = (check) => Object.values(check.nodes).includes("fails");
-      return [...checks]
-        .sort((a, b) => failsOnAnyNode(b) - failsOnAnyNode(a))
-        .flatMap((check) => {
-          const results = Object.entries(check.nodes),
-            passing = results.filter(([, result]) => result === "passes").length,
-            many = results.length > 12;
-          return [
-            createElement(
-              "tr",
-              {},
-              createElement("th", { scope: "row" }, check.name),
-              createElement(
-                "td",
-                {},
-                createElement(
-                  "div",
-                  { class: "steps" },
-                  many && passing > 0
-                    ? createBadge(`passes on ${formatCount(passing, "node")}`, "good")
-                    : null,
-                  results
-                    .filter(([, result]) => !many || result === "fails")
-                    .map(([node, result]) => createBadge(`${node}: ${result}`, STATE_TONES[result])),
-                ),
-              ),
-              createElement(
-                "td",
-                { "data-of": "needed" },
-                formatNameList(check.required_by || [], SIMILAR_SHOWN_MAX) || "nothing",
-              ),
-            ),
-            ...Object.entries(check.outputs || {}).map(([node, output]) =>
-              createElement(
-                "tr",
-                { class: "output" },
-                createElement(
-                  "td",
-                  { colspan: 3 },
-                  createElement("a", { href: buildDetailUrl("node", node) }, node),
-                  ": ",
-                  createElement("code", {}, output || "no output"),
-                ),
-              ),
-            ),
-          ];
-        });
-    },
+    checks.toSorted((a, b) => failsOnAnyNode(b) - failsOnAnyNode(a)).map(createCheckRows),
   );
 }
 
-function getServiceTone(backendsUp, backendsTotal) {
-  if (backendsUp === backendsTotal) {
-    return "good";
+function createServiceBadge(backends) {
+  const up = backends.filter((backend) => ["up", "standby"].includes(backend.state)).length;
+  const unknown = backends.filter((backend) => backend.state === "unknown").length;
+  if (up === 0 && unknown > 0) {
+    return createBadge("unknown");
   }
-  return backendsUp > 0 ? "warn" : "bad";
+  const text = `${up} of ${backends.length} up`;
+  if (up === backends.length) {
+    return createBadge(text, "good");
+  }
+  return createBadge(text, up > 0 ? "warn" : "bad");
+}
+
+function formatBackendAddress({ address, port }) {
+  if (port === 0) {
+    return address;
+  }
+  return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
+}
+
+const createBackendRows = (backend) => [
+  createElement(
+    "tr",
+    {},
+    createElement("th", { scope: "row" }, formatBackendAddress(backend)),
+    createElement("td", {}, createBadge(backend.state)),
+    createElement("td", {}, backend.state === "unknown" ? "?" : backend.connections.toLocaleString("en")),
+  ),
+  backend.state === "down" && backend.why
+    ? createElement("tr", {}, createElement("td", { class: "why", colspan: 3 }, backend.why))
+    : null,
+];
+
+function createServiceCard(service) {
+  const backends = service.backends.map((row) => ({ ...row, state: getKnownResult(service, row.state) }));
+  const ports = [...service.ports, ...(service.port_ranges ?? [])];
+  const allFailedEffect = service.on_all_failed === "refuse" ? "clients are refused" : "all backends are used";
+  return createElement(
+    "li",
+    { class: "aged" },
+    createElement("div", { class: "name" }, service.name, createServiceBadge(backends)),
+    createElement(
+      "p",
+      { class: "what" },
+      `Port ${ports.join(", ")}/${service.protocol} of ${service.vips.join(", ")}`,
+      service.all_failed && !service.local ? ` · every backend fails its check, so ${allFailedEffect}` : "",
+    ),
+    createTable(["Backend", "State", "Connections"], backends.map(createBackendRows)),
+  );
 }
 
 function renderServiceList(services) {
   getElement("service-section").hidden = getElement("to-services").hidden = services.length === 0;
-  getElement("services-count").textContent = services.length;
-  renderIfChanged(getElement("service-list"), services, () =>
-    services.map((service) => {
-      const up = service.backends.filter((backend) => ["up", "standby"].includes(backend.state)).length;
-      const all = service.backends.length;
-      const allFailedEffect = service.on_all_failed === "refuse" ? "clients are refused" : "all backends are used";
-      return createElement(
-        "li",
-        { class: "aged" },
-        createElement(
-          "div",
-          { class: "name" },
-          service.name,
-          createBadge(`${up} of ${all} up`, getServiceTone(up, all)),
-        ),
-        createElement(
-          "p",
-          { class: "what" },
-          `Port ${[...service.ports, ...(service.port_ranges ?? [])].join(", ")}/${service.protocol} of ${service.vips.join(", ")}`,
-          service.all_failed ? ` · every backend fails its check, so ${allFailedEffect}` : "",
-        ),
-        createElement(
-          "table",
-          {},
-          createElement(
-            "thead",
-            {},
-            createElement(
-              "tr",
-              {},
-              ["Backend", "State", "Connections"].map((name) => createElement("th", { scope: "col" }, name)),
-            ),
-          ),
-          createElement(
-            "tbody",
-            {},
-            service.backends.map((backend) => [
-              createElement(
-                "tr",
-                {},
-                createElement(
-                  "th",
-                  { scope: "row" },
-                  backend.port === 0
-                    ? backend.address
-                    : `${backend.address.includes(":") ? `[${backend.address}]` : backend.address}:${backend.port}`,
-                ),
-                createElement("td", {}, createBadge(backend.state)),
-                createElement("td", {}, backend.connections.toLocaleString("en")),
-              ),
-              backend.state === "down" && backend.why
-                ? createElement("tr", {}, createElement("td", { class: "why", colspan: 3 }, backend.why))
-                : null,
-            ]),
-          ),
-        ),
-      );
-    }),
-  );
+  renderChildren(getElement("services-count"), services.length);
+  renderChildren(getElement("service-list"), services.map(createServiceCard));
 }

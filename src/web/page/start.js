@@ -1,36 +1,48 @@
-/* Starts the page, and redraws the affected sections whenever new data arrives. */
+/* Starts the page, and renders all of it whenever the model or the view has changed. */
 
-/* This is true if the VIP table was last drawn without a quorum. The table is redrawn when the quorum is lost
- * or regained. */
-let drawnWithoutQuorum = false;
-listeners.push((what) => {
-  renderDataAge();
-  const { status } = known;
-  if (!status || what === "age") {
+const TICK_MS = 1000;
+
+function renderPage() {
+  const { status } = model;
+  const vips = getPartValue("vips");
+  const events = getPartValue("events");
+  document.body.classList.toggle("empty", !status);
+  renderDetailDialog();
+  if (!status) {
     return;
   }
-  if (what === "status") {
-    renderHealthSummary(status);
-    renderNodeList(status);
-    getElement("source").textContent = `As seen from node ${status.node} · vipd ${status.version}`;
-  }
+  renderChildren(getElement("cluster"), status.cluster);
+  renderChildren(getElement("source"), `As seen from node ${status.node} · vipd ${status.version}`);
+  renderHealthSummary(status);
   renderOperationsInProgress(status);
-  if (what === "rest" || drawnWithoutQuorum === status.quorum) {
-    drawnWithoutQuorum = !status.quorum;
-    renderVipTable();
+  renderNodeList(status);
+  renderCheckTable(getPartValue("checks") ?? []);
+  renderServiceList(getPartValue("services") ?? []);
+  if (vips) {
+    renderVipTable(vips);
   }
-  if (what === "rest") {
-    renderHealthSummary(status); /* The health summary includes the outages, which come from the events. */
-    renderEventList();
-    renderCheckTable(known.checks);
-    renderDetailDialog(true);
+  if (events) {
+    renderEventChart(events);
+    renderEventList(events);
   }
-  if (what !== "status") {
-    renderServiceList(known.services);
-  }
-});
+}
+
+let requestedFrame = 0;
+
+/* A browser draws no frames for a hidden tab, but shows its icon and title. */
+function requestRendering() {
+  renderModelAge();
+  cancelAnimationFrame(requestedFrame);
+  requestedFrame = requestAnimationFrame(renderPage);
+}
+
 setUpVipTable();
 setUpEventControls();
 setUpDetailDialog();
 openEventStream();
-renderDetailDialog(false);
+refreshModel();
+document.addEventListener("visibilitychange", refreshModel);
+setInterval(() => {
+  reopenSilentStream();
+  renderModelAge();
+}, TICK_MS);

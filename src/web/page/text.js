@@ -28,50 +28,66 @@ function createElement(tag, attributes, ...children) {
     }
   }
   element.append(
-    ...children.flat(2).filter((child) => child !== undefined && child !== null && child !== false),
+    ...children.flat(Infinity).filter((child) => child !== undefined && child !== null && child !== false),
   );
   return element;
 }
 
-/* Replaces the children of an element with the result of build(), but only if `key` has changed since the
- * last call. The keyboard focus stays on the same link. An element is left unchanged while the user is
- * clicking it or has selected text in it. */
-function renderIfChanged(element, key, build) {
-  const text = JSON.stringify(key);
-  const selection = getSelection();
-  if (
-    element.shown === text ||
-    element.matches(":active") ||
-    (!selection.isCollapsed && element.contains(selection.anchorNode))
-  ) {
-    return;
+const haveSameTagAndAttributes = (a, b) => a.cloneNode(false).isEqualNode(b.cloneNode(false));
+
+function patchChildren(parent, wanted) {
+  const shown = [...parent.childNodes];
+  for (const [index, node] of wanted.entries()) {
+    if (index >= shown.length) {
+      parent.append(node);
+    } else if (haveSameTagAndAttributes(shown[index], node)) {
+      patchChildren(shown[index], [...node.childNodes]);
+    } else {
+      shown[index].replaceWith(node);
+    }
   }
-  element.shown = text;
-  const focus = element.contains(document.activeElement) ? document.activeElement.getAttribute("href") : null;
-  element.replaceChildren(...[build()].flat());
-  if (focus) {
-    [...element.querySelectorAll("a")]
-      .find((anchor) => anchor.getAttribute("href") === focus)
-      ?.focus({ preventScroll: true });
+  for (const surplus of shown.slice(wanted.length)) {
+    surplus.remove();
   }
 }
 
+/* Gives an element these children. Nodes that have not changed stay in place, so a selection or a click
+ * outlasts the update. A listener must therefore take its data from the element, not from a closure. */
+function renderChildren(element, ...children) {
+  const focus = element.contains(document.activeElement) ? document.activeElement.getAttribute("href") : null;
+  patchChildren(element, [...createElement("div", {}, ...children).childNodes]);
+  if (focus && !element.contains(document.activeElement)) {
+    element.querySelector(`a[href="${CSS.escape(focus)}"]`)?.focus({ preventScroll: true });
+  }
+}
+
+function createTable(headings, rows) {
+  const cells = headings.map((heading) => createElement("th", { scope: "col" }, heading));
+  return createElement(
+    "table",
+    { class: "plain" },
+    createElement("thead", {}, createElement("tr", {}, cells)),
+    createElement("tbody", {}, rows),
+  );
+}
+
+const nameCollator = new Intl.Collator("en", { numeric: true });
 const formatCount = (n, one, many) => `${n.toLocaleString("en")} ${n === 1 ? one : many || one + "s"}`;
 const formatNameList = (names, max) =>
   names.slice(0, max).join(", ") +
   (names.length > max ? ` and ${(names.length - max).toLocaleString("en")} more` : "");
 const buildDetailUrl = (kind, name) => `#${kind}/${encodeURIComponent(name)}`;
+const createDetailLink = (kind, name) => createElement("a", { href: buildDetailUrl(kind, name) }, name);
 const padTwoDigits = (n) => String(n).padStart(2, "0");
 const formatClockTime = (ms, seconds) => {
   const at = new Date(ms);
   return `${padTwoDigits(at.getHours())}:${padTwoDigits(at.getMinutes())}${seconds ? ":" + padTwoDigits(at.getSeconds()) : ""}`;
 };
-const formatDate = (ms) =>
-  new Date(ms).toLocaleDateString("en", { weekday: "long", day: "numeric", month: "long" });
+const formatDate = new Intl.DateTimeFormat("en", { weekday: "long", day: "numeric", month: "long" }).format;
+const formatShortDate = new Intl.DateTimeFormat("en", { day: "numeric", month: "short" }).format;
+const formatWeekday = new Intl.DateTimeFormat("en", { weekday: "short" }).format;
 const formatTimeOrDate = (ms) =>
-  formatDate(ms) === formatDate(Date.now())
-    ? formatClockTime(ms)
-    : new Date(ms).toLocaleDateString("en", { day: "numeric", month: "short" });
+  formatDate(ms) === formatDate(Date.now()) ? formatClockTime(ms) : formatShortDate(ms);
 
 function formatRoughDuration(ms) {
   const s = Math.max(0, Math.round(ms / 1000));
@@ -99,15 +115,10 @@ const createAgeElement = (ms) =>
   ms > 0
     ? createElement(
         "time",
-        { "data-ms": ms, datetime: new Date(ms).toISOString(), title: new Date(ms).toLocaleString() },
+        { datetime: new Date(ms).toISOString(), title: new Date(ms).toLocaleString() },
         formatAge(ms),
       )
     : "";
-setInterval(() => {
-  for (const time of document.querySelectorAll("time[data-ms]")) {
-    time.textContent = formatAge(Number(time.dataset.ms));
-  }
-}, 5000);
 
 /* vipctl has the same phrases in cli/output/phrases.c. Codes that are plain words need no entry. */
 const MOVE_REASONS = {
@@ -154,26 +165,27 @@ const createToneSymbol = (is) =>
   createElement("span", { class: "sign", "aria-hidden": "true" }, TONE_SYMBOLS[is] || "!");
 
 /* Splits a message into DOM children, in which the first occurrence of `name` is a link to the details of
- * that VIP or node. */
+ * that VIP, node or check. */
 function linkNameInMessage(text, kind, name) {
-  const at = name ? new RegExp(`(?<![\\w.-])${name.replace(/\W/g, "\\$&")}(?![\\w-])`).exec(text) : null;
+  const at = kind && name ? new RegExp(`(?<![\\w.-])${name.replace(/\W/g, "\\$&")}(?![\\w-])`).exec(text) : null;
   return at
     ? [
         text.slice(0, at.index),
-        createElement("a", { href: buildDetailUrl(kind, name) }, name),
+        createDetailLink(kind, name),
         text.slice(at.index + name.length),
       ]
     : [text];
+}
+
+async function copyCommand({ target }) {
+  await navigator.clipboard.writeText(target.parentElement.firstChild.textContent);
+  target.textContent = "Copied";
 }
 
 /* Creates a suggested command with a copy button. If the command must run on a particular node, that node is
  * named next to it. */
 function createCommandBox({ command, node }) {
   const [, line, where] = /^(.*?)(?:, (there|on .*))?$/.exec(command);
-  const copyToClipboard = async ({ target }) => {
-    await navigator.clipboard.writeText(line);
-    target.textContent = "Copied";
-  };
   return createElement(
     "div",
     { class: "command" },
@@ -182,7 +194,7 @@ function createCommandBox({ command, node }) {
     navigator.clipboard
       ? createElement(
           "button",
-          { type: "button", "aria-label": `Copy ${line}`, onclick: copyToClipboard },
+          { type: "button", "aria-label": `Copy ${line}`, onclick: copyCommand },
           "Copy",
         )
       : null,

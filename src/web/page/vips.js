@@ -3,63 +3,71 @@
 const COLUMNS = [
   ["name", "VIP"],
   ["address", "Address"],
+  ["kind", "Kind"],
   ["owner", "Node"],
   ["state", "State"],
   ["since", "Since"],
+  ["clients", "Answered"],
   ["reason", "Reason"],
 ];
 const URGENCY = { unheld: 0, unknown: 1, moving: 1, attaching: 1, held: 2, disabled: 3 };
 const UNPAGED_VIPS_MAX = 25; /* Up to this many VIPs are shown without paging. */
 const VIPS_PER_PAGE = 10;
-const view = { by: "", down: false, from: 0 };
-const nameCollator = new Intl.Collator("en", { numeric: true });
 
 const isServedWithoutQuorum = (vip) => vip.cause === "served-without-quorum";
 
-/* Without a quorum this node knows only the state of stateless VIPs that answer on its link. For the others, the
- * state from the last fetched list is replaced with "unknown". */
-const maskStateWithoutQuorum = (vip) =>
-  known.status?.quorum === false && vip.state !== "disabled" && !isServedWithoutQuorum(vip)
-    ? { ...vip, state: "unknown", owner: null, reached: null }
-    : vip;
+/* `owner` names the node to which a VIP is assigned, even if that node is dead. */
+const getHolder = (vip) => (vip.state === "held" ? vip.owner : null);
+const describeHolder = (vip) => getHolder(vip) ?? (vip.state === "unknown" ? "unknown" : "nobody");
+const describeKind = (vip) => (vip.stateless ? "stateless" : "exclusive");
+const sumClients = (vip, key) => (vip.clients ?? []).reduce((sum, port) => sum + port[key], 0);
 const isHeldButNotServing = (vip) => vip.state === "held" && vip.serving === false;
 const isVipHealthy = (vip) =>
   vip.state === "held" && vip.reached !== false && vip.serving !== false && !vip.failing;
 
-function filterAndSortVips() {
+const compareAsText = (read) => (a, b) => nameCollator.compare(read(a), read(b));
+
+/* This table has the order of each column. The default order, "", puts the VIPs with a problem first. */
+const VIP_ORDERS = {
+  "": (a, b) =>
+    isVipHealthy(a) - isVipHealthy(b) || URGENCY[a.state] - URGENCY[b.state] || b.since_ms - a.since_ms,
+  name: compareAsText((vip) => vip.name),
+  address: compareAsText((vip) => vip.address),
+  kind: compareAsText(describeKind),
+  owner: compareAsText(describeHolder),
+  state: (a, b) => URGENCY[a.state] - URGENCY[b.state],
+  since: (a, b) => b.state_since_ms - a.state_since_ms,
+  clients: (a, b) => sumClients(b, "attempts") - sumClients(a, "attempts"),
+  reason: compareAsText((vip) => vip.reason),
+};
+
+function filterAndSortVips(vips) {
   const words = getElement("vip-text").value.toLowerCase().split(/\s+/).filter(Boolean);
   const state = getElement("vip-state").value;
-  const vips = known.vips
-    .map(maskStateWithoutQuorum)
-    .filter(
-      (vip) =>
-        (!state || vip.state === state) &&
-        words.every((word) =>
-          `${vip.name} ${vip.address} ${vip.owner || ""} ${vip.group || ""}`.toLowerCase().includes(word),
-        ),
-    );
-  const order =
-    {
-      "": (a, b) =>
-        isVipHealthy(a) - isVipHealthy(b) || URGENCY[a.state] - URGENCY[b.state] || b.since_ms - a.since_ms,
-      state: (a, b) => URGENCY[a.state] - URGENCY[b.state],
-      since: (a, b) => b.state_since_ms - a.state_since_ms,
-    }[view.by] || ((a, b) => nameCollator.compare(a[view.by] || "", b[view.by] || ""));
-  vips.sort(
-    (a, b) =>
-      (view.down ? -1 : 1) * order(a, b) || (view.by === "" ? 0 : nameCollator.compare(a.name, b.name)),
-  );
-  return vips;
+  const getSearchText = (vip) =>
+    `${vip.name} ${vip.address} ${getHolder(vip) ?? ""} ${vip.group ?? ""}`.toLowerCase();
+  const direction = view.isDescending ? -1 : 1;
+  return vips
+    .filter((vip) => !state || vip.state === state)
+    .filter((vip) => !view.holder || getHolder(vip) === view.holder)
+    .filter((vip) => words.every((word) => getSearchText(vip).includes(word)))
+    .sort((a, b) => direction * VIP_ORDERS[view.sortedBy](a, b));
 }
 
 function formatVipOwner(vip) {
   if (["moving", "attaching"].includes(vip.state) && vip.from) {
     return `${vip.from} → ${vip.owner || "?"}`;
   }
-  return vip.owner || describeMissingOwner(vip);
+  return describeHolder(vip);
 }
 
-const describeMissingOwner = (vip) => (vip.state === "unknown" ? "unknown" : "none");
+function formatAnsweredClients(vip) {
+  if (!vip.clients?.length) {
+    return "";
+  }
+  const [answers, attempts] = ["answers", "attempts"].map((key) => sumClients(vip, key).toLocaleString("en"));
+  return `${answers} of ${attempts}`;
+}
 
 /* Returns the reason why a VIP is unheld, unreachable, not serving or failing a check, or null if the VIP has
  * none of these problems. */
@@ -88,108 +96,112 @@ const formatVipUnits = (vip) => `${vip.unit.join(", ")}${vip.unit_state ? ` (${v
 
 function createVipRow(vip) {
   const why = describeVipProblem(vip);
+  const clients = formatAnsweredClients(vip);
   return createElement(
     "tr",
-    {
-      onclick: (event) => {
-        if (!event.target.closest("a")) {
-          location.hash = buildDetailUrl("vip", vip.name);
-        }
-      },
-    },
+    {},
     createElement(
       "th",
       { scope: "row", title: vip.name },
-      createElement("a", { href: buildDetailUrl("vip", vip.name) }, vip.name),
+      createDetailLink("vip", vip.name),
       vip.unit ? createElement("small", { class: "units" }, formatVipUnits(vip)) : null,
     ),
     createElement("td", { "data-of": "address" }, vip.address),
-    createElement("td", { "data-of": "owner", "data-none": !vip.owner }, formatVipOwner(vip)),
+    createElement("td", { "data-of": "kind" }, describeKind(vip)),
+    createElement("td", { "data-of": "owner", "data-none": !getHolder(vip) }, formatVipOwner(vip)),
     createElement("td", { "data-of": "state" }, createVipStateBadge(vip)),
     createElement("td", { "data-of": "since" }, createAgeElement(vip.state_since_ms)),
+    createElement("td", { "data-of": "clients", "data-none": !clients }, clients),
     createElement("td", { "data-of": "reason", class: why ? "why" : null }, why || vip.why || describeMoveReason(vip)),
   );
 }
 
-function renderVipTable() {
-  const vips = filterAndSortVips();
-  const total = known.vips.length;
-  const filtered = vips.length !== total;
-  const size = total > UNPAGED_VIPS_MAX ? VIPS_PER_PAGE : UNPAGED_VIPS_MAX;
-  view.from = Math.min(view.from, Math.max(0, Math.floor((vips.length - 1) / size) * size));
-  const page = vips.slice(view.from, view.from + size);
-  getElement("vips-count").textContent = filtered
-    ? `${vips.length.toLocaleString("en")} of ${total.toLocaleString("en")}`
-    : total.toLocaleString("en");
-  getElement("vip-filter").hidden = total === 0;
-  getElement("vip-table").hidden = vips.length === 0;
-  getElement("vip-none").hidden =
-    vips.length > 0 || !known.status || (total === 0 && known.status.vips.total > 0);
-  getElement("vip-none").textContent =
-    total > 0 ? "No VIP matches the filter." : "There are no VIPs yet: vipctl vip add 10.0.0.50/24 --name web";
-  getElement("vip-pages").hidden = vips.length <= size;
-  getElement("vip-range").textContent =
-    `${(view.from + 1).toLocaleString("en")}–${(view.from + page.length).toLocaleString("en")} of ${vips.length.toLocaleString("en")}`;
-  getElement("vip-before").disabled = view.from === 0;
-  getElement("vip-after").disabled = view.from + size >= vips.length;
+function renderVipHeadings() {
   for (const cell of getElement("vip-table").tHead.rows[0].cells) {
-    if (cell.dataset.of === view.by) {
-      cell.setAttribute("aria-sort", view.down ? "descending" : "ascending");
+    if (cell.dataset.of === view.sortedBy) {
+      cell.setAttribute("aria-sort", view.isDescending ? "descending" : "ascending");
     } else {
       cell.removeAttribute("aria-sort");
     }
   }
-  renderIfChanged(getElement("vip-table").tBodies[0], page, () => page.map(createVipRow));
+}
+
+function renderVipPager(nMatching, size) {
+  const range = [view.firstVip + 1, Math.min(view.firstVip + size, nMatching), nMatching];
+  const [first, last, total] = range.map((number) => number.toLocaleString("en"));
+  getElement("vip-pages").hidden = nMatching <= size;
+  renderChildren(getElement("vip-range"), `${first}–${last} of ${total}`);
+  getElement("vip-before").disabled = view.firstVip === 0;
+  getElement("vip-after").disabled = view.firstVip + size >= nMatching;
+}
+
+function renderVipTable(all) {
+  const vips = filterAndSortVips(all);
+  const total = all.length.toLocaleString("en");
+  const size = all.length > UNPAGED_VIPS_MAX ? VIPS_PER_PAGE : UNPAGED_VIPS_MAX;
+  view.firstVip = Math.min(view.firstVip, Math.max(0, Math.floor((vips.length - 1) / size) * size));
+  renderChildren(
+    getElement("vips-count"),
+    vips.length < all.length ? `${vips.length.toLocaleString("en")} of ${total}` : total,
+  );
+  getElement("vip-filter").hidden = all.length === 0;
+  getElement("vip-holder").hidden = !view.holder;
+  renderChildren(getElement("vip-holder"), `Held by ${view.holder} ✕`);
+  getElement("vip-table").hidden = vips.length === 0;
+  getElement("vip-none").hidden = vips.length > 0;
+  renderChildren(
+    getElement("vip-none"),
+    all.length > 0 ? "No VIP matches the filter." : "There are no VIPs yet: vipctl vip add 10.0.0.50/24 --name web",
+  );
+  renderVipHeadings();
+  renderVipPager(vips.length, size);
+  renderChildren(
+    getElement("vip-table").tBodies[0],
+    vips.slice(view.firstVip, view.firstVip + size).map(createVipRow),
+  );
 }
 
 /* Handles a click on a column heading: the order goes from ascending to descending, and then back to the
  * default order. */
 function cycleSortOrder(column) {
-  if (view.by !== column) {
-    view.by = column;
-    view.down = false;
-  } else if (!view.down) {
-    view.down = true;
+  if (view.sortedBy !== column) {
+    changeView({ sortedBy: column, isDescending: false, firstVip: 0 });
+  } else if (!view.isDescending) {
+    changeView({ isDescending: true, firstVip: 0 });
   } else {
-    view.by = "";
-    view.down = false;
+    changeView({ sortedBy: "", isDescending: false, firstVip: 0 });
+  }
+}
+
+/* Shows exactly the VIPs that a node holds, or all VIPs if `holder` is "". */
+function filterVipsByHolder(holder) {
+  getElement("vip-filter").reset();
+  changeView({ holder, firstVip: 0 });
+}
+
+function openClickedVip({ target }) {
+  if (!target.closest("a") && getSelection().isCollapsed) {
+    target.closest("tr").querySelector("a").click();
   }
 }
 
 function setUpVipTable() {
-  const renderVipsFromRow = (from) => {
-    view.from = from;
-    renderVipTable();
-  };
-  getElement("vip-table").tHead.rows[0].append(
-    ...COLUMNS.map(([of, name]) =>
-      createElement(
-        "th",
-        { scope: "col", "data-of": of },
-        createElement(
-          "button",
-          {
-            type: "button",
-            onclick: () => {
-              cycleSortOrder(of);
-              renderVipsFromRow(0);
-            },
-          },
-          name,
-        ),
-      ),
-    ),
-  );
-  getElement("vip-table").tBodies[0].className = "aged";
-  getElement("vip-text").addEventListener("input", () => renderVipsFromRow(0));
-  getElement("vip-state").addEventListener("change", () => renderVipsFromRow(0));
+  const { tHead, tBodies } = getElement("vip-table");
+  for (const [of, name] of COLUMNS) {
+    const button = createElement("button", { type: "button", onclick: () => cycleSortOrder(of) }, name);
+    tHead.rows[0].append(createElement("th", { scope: "col", "data-of": of }, button));
+  }
+  tBodies[0].addEventListener("click", openClickedVip);
+  getElement("vip-text").addEventListener("input", () => changeView({ firstVip: 0 }));
+  getElement("vip-state").addEventListener("change", () => changeView({ firstVip: 0 }));
+  getElement("vip-holder").addEventListener("click", () => filterVipsByHolder(""));
   getElement("vip-filter").addEventListener("submit", (event) => event.preventDefault());
   for (const [id, step] of [
     ["vip-before", -VIPS_PER_PAGE],
     ["vip-after", VIPS_PER_PAGE],
   ]) {
     getElement(id).addEventListener("click", () => {
-      renderVipsFromRow(view.from + step);
+      changeView({ firstVip: Math.max(0, view.firstVip + step) });
       getElement("vips").scrollIntoView();
     });
   }

@@ -15,7 +15,7 @@ import threading
 import pytest
 
 from cluster import CALM, UNSAFE, VIPCTL, Cluster, run, wait_until
-from web_page import get_element_text
+from web_page import assert_no_browser_errors, get_element_text, needs_browser, open_page, wait_element_shows
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "web"))
 import browser as chromium  # noqa: E402
@@ -28,6 +28,7 @@ COMMANDS_BY_PATH = {
     "/api/vips/web": "vip show web",
     "/api/services": "service list",
     "/api/history?limit=3": "history --limit 3",
+    "/api/history?kind=vip-add": "history --kind vip-add",
     "/api/settings": "settings",
     "/api/plan?fail=a,b": "plan --fail a,b",
     "/api/explain/vip/web": "explain vip web",
@@ -41,6 +42,7 @@ REJECTED_REQUESTS = [
     ("GET", "/nix", 404),
     ("GET", "/api/vips/--force", 404),
     ("GET", "/api/vips?force=1", 400),
+    ("GET", "/api/history?kind=outages", 400),
 ]
 
 pytestmark = pytest.mark.weight(2)
@@ -72,6 +74,7 @@ def test_web_api_returns_the_same_json_as_vipctl(cluster, web):
         status, headers, _ = web.get(path)
         assert (status, headers["Content-Type"]) == (404 if "nix" in path else 200, "application/json"), path
     assert json.loads(web.get("/api/status")[2])["vips"]["held"] == 3
+    assert [row["kind"] for row in json.loads(web.get("/api/history?kind=vip-add&limit=0")[2])] == ["vip-add"] * 3
     names = re.compile(r"^# TYPE (\S+)", re.MULTILINE)
     assert names.findall(web.get("/metrics")[2]) == names.findall(cluster["a"].vipctl_raw("metrics").stdout)
     assert web.get("/healthz")[::2] == (200, "ok\n")
@@ -198,8 +201,6 @@ def test_web_server_requires_tls_and_passwords_beyond_loopback(cluster, tmp_path
 
 # The following tests use Chromium.
 
-needs_browser = pytest.mark.skipif(chromium.describe_missing_browser() is not None, reason=str(chromium.describe_missing_browser()))
-
 
 @pytest.fixture(scope="module")
 def chrome():
@@ -207,26 +208,10 @@ def chrome():
         yield chrome
 
 
-def open_page(chrome, url):
-    """Opens the URL after discarding the browser's log of the previous page."""
-    chrome.get("about:blank")
-    chrome.get_log("browser")
-    chrome.get(url)
-
-
 def press_keys(chrome, *keys):
     from selenium.webdriver.common.action_chains import ActionChains
 
     ActionChains(chrome).send_keys(*keys).perform()
-
-
-def wait_element_shows(chrome, selector, *words):
-    wait_until(lambda: all(word in get_element_text(chrome, selector) for word in words), f"{selector} says {words}", every=0.1)
-
-
-def assert_no_browser_errors(chrome):
-    """Asserts that the browser has logged no error and no violation of the page's Content-Security-Policy."""
-    assert [entry["message"] for entry in chrome.get_log("browser") if "/favicon" not in entry["message"]] == []
 
 
 @needs_browser

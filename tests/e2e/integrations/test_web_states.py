@@ -1,0 +1,254 @@
+"""Tests in Chromium that the web page shows what vipctl shows, or else says that it is stale."""
+
+import os
+import pathlib
+import shutil
+import signal
+import time
+
+import pytest
+
+import browser as chromium
+import scenes
+from cluster import CALM, VIPCTL, Cluster
+from waits import eventually
+from web_page import assert_no_browser_errors, click_element, get_element_text, needs_browser, open_page, wait_element_shows
+from witness import spawn
+
+pytestmark = [needs_browser, pytest.mark.weight(2)]
+
+N_LOADED_EVENTS = 2000
+RECORDED_OUTAGE_MS = 4500  # The history omits an outage that is not a second longer than an ordinary failover.
+PROXY_CONFIG = """daemon off;
+user root;
+pid {folder}/nginx.pid;
+events {{}}
+http {{
+    access_log off;
+    keepalive_timeout 0;
+    server {{
+        listen 127.0.0.1:{port};
+        location /vipd/ {{
+            proxy_pass {url};
+            proxy_set_header Host ops.example;
+        }}
+    }}
+}}
+"""
+
+
+@pytest.fixture(scope="module")
+def chrome():
+    with chromium.start_browser() as chrome:
+        chromium.set_viewport(chrome)
+        yield chrome
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    """Node b has died. The VIPs `web` and `mail` were down together until other nodes might hold them, and `db` still is."""
+    with Cluster(3, profile=CALM) as cluster:
+        a = cluster.start().wait_formed()["a"]
+        a.vipctl("check", "add", "app", "--process", "vipd", "--every", "200ms")
+        for number, (name, *options) in enumerate(
+            [
+                ("web", "--nodes", "b"),
+                ("mail", "--nodes", "b"),
+                ("db", "--nodes", "b"),
+                ("cache", "--nodes", "a", "--require", "app"),
+                ("proxy", "--nodes", "c", "--stateless", "yes"),
+            ]
+        ):
+            a.vipctl("vip", "add", cluster.vip4(number), "--name", name, *options, "--wait")
+        cluster["b"].kill()
+        eventually(lambda: a.vipctl("vip", "show", "mail"), has_been_down_long_enough)
+        a.vipctl("vip", "set", "web", "--nodes", "a")
+        a.vipctl("vip", "set", "mail", "--nodes", "a,c", "--prefer", "c")
+        eventually(lambda: list_outages(a), what="the outage is recorded")
+        yield cluster
+
+
+@pytest.fixture
+def web(cluster):
+    with scenes.Web(VIPCTL, cluster["a"].control) as web:
+        yield web
+
+
+def has_been_down_long_enough(vip):
+    return vip["state"] in ("unheld", "unknown") and time.time() * 1000 - vip["state_since_ms"] > RECORDED_OUTAGE_MS
+
+
+def list_outages(node, *options):
+    return [row for row in node.rows("history", *options) if row["kind"] == "outage"]
+
+
+def list_column(chrome, cell):
+    script = "return [...document.querySelectorAll(`#vip-table tbody ${arguments[0]}`)].map((cell) => cell.innerText)"
+    return chrome.execute_script(script, cell)
+
+
+def get_icon(chrome):
+    return chrome.execute_script("return document.querySelector('#icon').href")
+
+
+def test_dialog_lists_an_outage_that_the_vip_has_shared(cluster, web, chrome):
+    (outage,) = list_outages(cluster["a"])
+    assert outage["vips"] == 2
+    for name in ("web", "mail"):
+        open_page(chrome, f"{web.url}#vip/{name}")
+        assert outage["text"] in wait_element_shows(chrome, "#detail", "History")
+        assert outage["text"] in [row["text"] for row in cluster["a"].vipctl("vip", "show", name)["history"]]
+        wait_element_shows(chrome, "#detail .events", f"lasted {outage['took_ms'] // 1000}.", "no heartbeat for")
+    open_page(chrome, f"{web.url}#vip/cache")
+    assert outage["text"] not in wait_element_shows(chrome, "#detail", "History")
+
+
+def test_dialog_omits_the_outage_of_another_vip(chrome):
+    with Cluster(3, profile=CALM) as cluster, scenes.Web(VIPCTL, cluster["a"].control) as web:
+        a = cluster.start().wait_formed()["a"]
+        cluster.add_vip(cluster.vip4(1), "--name", "old")
+        eventually(lambda: a.rows("vip", "list")[0]["reached"])
+        for name in "bc":
+            cluster[name].kill()
+        eventually(lambda: a.rows("vip", "list")[0], has_been_down_long_enough, every=0.1)
+        cluster.start("b", "c").wait_formed()
+        outage, *_ = eventually(lambda: list_outages(a))
+        cluster.add_vip(cluster.vip4(2), "--name", "new")
+        for name, is_listed in (("old", True), ("new", False)):
+            open_page(chrome, f"{web.url}#vip/{name}")
+            assert (outage["text"] in wait_element_shows(chrome, "#detail", "History")) == is_listed
+
+
+def test_outages_are_counted_beyond_the_loaded_events(chrome):
+    scene = scenes.Scene()
+    scene.add_event(2, "outage", "shop", "VIP shop was down", **{"from": scene.now - 3 * scenes.HOUR, "until": scene.now - 2 * scenes.HOUR})
+    for _ in range(N_LOADED_EVENTS):
+        scene.add_event(1, "vip-set", "shop", "VIP shop was changed")
+    with scenes.Server(VIPCTL, scene) as url:
+        open_page(chrome, url)
+        wait_element_shows(chrome, "#chart-legend", "too many events")
+        wait_element_shows(chrome, "#health", "Outages, last day\n1")
+
+
+def test_dialog_and_icon_are_stale_without_the_daemon_or_the_web_server(chrome):
+    def expect_stale(cause):
+        wait_element_shows(chrome, "#detail", cause, "the data shown is")
+        assert get_icon(chrome) != live_icon and "stale" in chrome.title
+
+    def expect_recovery(group):
+        node.vipctl("vip", "set", "web", "--group", group)
+        wait_element_shows(chrome, "#detail", f"Group\n{group}")
+        eventually(lambda: "the data shown is" not in get_element_text(chrome, "#detail") and get_icon(chrome) == live_icon)
+
+    with Cluster(1) as cluster:
+        node = cluster.start().wait_formed()["a"]
+        cluster.add_vip(cluster.vip4(1), "--name", "web")
+        with scenes.Web(VIPCTL, node.control) as web:
+            open_page(chrome, f"{web.url}#vip/web")
+            wait_element_shows(chrome, "#detail", "Held by\na")
+            live_icon = get_icon(chrome)
+            node.terminate()
+            expect_stale("vipd is not responding")
+            cluster.start().wait_formed()
+            expect_recovery("first")
+        expect_stale("No connection to the web server")
+        with scenes.Web(VIPCTL, node.control, port=web.port):
+            expect_recovery("second")
+
+
+@pytest.mark.skipif(shutil.which("nginx") is None, reason="nginx is missing: tests/install all")
+def test_page_works_behind_nginx_and_replaces_a_silent_stream(cluster, chrome, tmp_path):
+    """The worker that carries the stream is frozen for good, and a new worker serves further connections."""
+    port = scenes.find_free_port()
+    with scenes.Web(VIPCTL, cluster["a"].control, "--behind-proxy") as web:
+        (tmp_path / "nginx.conf").write_text(PROXY_CONFIG.format(folder=tmp_path, port=port, url=web.url))
+        with spawn(["nginx", "-e", "stderr", "-c", tmp_path / "nginx.conf"]) as nginx:
+            children = pathlib.Path(f"/proc/{nginx.pid}/task/{nginx.pid}/children")
+            worker = int(eventually(children.read_text, what="nginx has started its worker"))
+            try:
+                open_page(chrome, f"http://127.0.0.1:{port}/vipd/#vip/web")
+                wait_element_shows(chrome, "#detail", "Held by\na")
+                wait_element_shows(chrome, "#vip-table", "mail")
+                assert_no_browser_errors(chrome)
+                os.kill(worker, signal.SIGSTOP)
+                nginx.send_signal(signal.SIGHUP)
+                wait_element_shows(chrome, "#live", "old")
+                wait_element_shows(chrome, "#live", "live")
+            finally:
+                os.kill(worker, signal.SIGKILL)
+                nginx.terminate()
+
+
+def test_section_with_selected_text_is_updated(cluster, web, chrome):
+    open_page(chrome, web.url)
+    wait_element_shows(chrome, "#vip-table", "mail")
+    chrome.execute_script("getSelection().selectAllChildren(document.querySelector('#vip-table tbody th'))")
+    cluster["a"].vipctl("vip", "move", "mail", "--to", "a", "--wait")
+    try:
+        wait_element_shows(chrome, "#vip-table", "moved manually")
+        assert chrome.execute_script("return getSelection().toString()") == "db"
+    finally:
+        cluster["a"].vipctl("vip", "move", "mail", "--to", "c", "--wait")
+
+
+def test_node_without_a_quorum_knows_no_checks_and_backends(chrome):
+    with Cluster(3, profile=CALM) as cluster, scenes.Web(VIPCTL, cluster["a"].control) as web:
+        a = cluster.start().wait_formed()["a"]
+        a.vipctl("check", "add", "app", "--process", "vipd", "--every", "200ms")
+        cluster.add_vip(cluster.vip4(1), "--name", "web", "--prefer", "b", "--require", "app")
+        a.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", cluster["c"].endpoint)
+        open_page(chrome, f"{web.url}#vip/web")
+        wait_element_shows(chrome, "#check-table", "b: passes")
+        wait_element_shows(chrome, "#service-list", "1 of 1 up")
+        for name in "bc":
+            cluster[name].kill()
+        wait_element_shows(chrome, "#check-table", "b: unknown", "c: unknown")
+        assert " up" not in wait_element_shows(chrome, "#service-list", "unknown")
+        wait_element_shows(chrome, "#health", "Backends up\n?")
+        wait_element_shows(chrome, "#detail", "Held by\nunknown")
+        wait_element_shows(chrome, "#live", "live")
+
+
+def test_nobody_holds_a_vip_that_is_down(cluster, web, chrome):
+    open_page(chrome, f"{web.url}#vip/db")
+    assert "Held by\nnobody" in wait_element_shows(chrome, "#detail", "unheld")
+    assert eventually(lambda: list_column(chrome, "[data-of=owner]"))[0] == "nobody"
+
+
+def test_link_of_a_node_leads_to_its_vips(cluster, web, chrome):
+    open_page(chrome, f"{web.url}#node/c")
+    wait_element_shows(chrome, "#vip-table", "cache")
+    click_element(chrome, "#detail a[href='#vips']")
+    wait_element_shows(chrome, "#vips-count", "of 5")
+    assert sorted(list_column(chrome, "th")) == ["mail", "proxy"]
+    click_element(chrome, "#vip-holder")
+    wait_element_shows(chrome, "#vip-table", "cache")
+
+
+def test_link_of_a_check_leads_to_the_check(cluster, web, chrome):
+    open_page(chrome, web.url)
+    click_element(chrome, "input[name=kind][value=all]")
+    click_element(chrome, "#event-more")
+    click_element(chrome, "#event-list a[href$='/app']")
+    wait_element_shows(chrome, "#detail", "process vipd", "a: passes", "Needed by\ncache")
+    assert_no_browser_errors(chrome)
+
+
+def test_each_node_at_risk_has_its_own_reason(chrome):
+    scene = scenes.Scene()
+    scene.losses = [
+        {"node": "web1", "quorum": True, "unheld": 1, "vips": ["mail"]},
+        {"node": "web2", "quorum": True, "unheld": 0, "vips": [], "service": "shop"},
+    ]
+    with scenes.Server(VIPCTL, scene) as url:
+        open_page(chrome, url)
+        health = wait_element_shows(chrome, "#health", "web2")
+        assert "If web1 fails, no node can hold mail." in health and "If web2 fails, service shop has no working backend." in health
+
+
+def test_list_and_dialog_show_the_kind(cluster, web, chrome):
+    for name, kind in (("proxy", "stateless"), ("cache", "exclusive")):
+        open_page(chrome, f"{web.url}#vip/{name}")
+        assert f"Kind\n{kind}" in wait_element_shows(chrome, "#detail", "History")
+        names = eventually(lambda: list_column(chrome, "th"))
+        assert list_column(chrome, "[data-of=kind]")[names.index(name)] == kind
