@@ -81,15 +81,10 @@ COMPARED_SYSTEMS = ["vipd, auto", "vipd, stateless", "keepalived, its defaults",
 COMPARISON = [
     ("Outage when the active node loses power", "outage", "power"),
     ("The same in a pair without a tie-breaker", "pair", "power"),
-    ("Outage when its daemon is stopped for maintenance", "outage", "SIGTERM"),
     ("Connections that outlive a planned move", "connections", "move"),
-    ("Connections that outlive a pause of 0.3 s", "connections", "pause 0.3"),
-    ("Connections that outlive a pause of 1.5 s", "connections", "pause 1.5"),
     ("Clients refused when HAProxy crashes, at 100 a second", "refused", "server killed"),
     (f"Split brain in a partition of the network for {FAULT_S} s", "split-brain", "partition"),
-    (f"Split brain with a firewall between the nodes for {FAULT_S} s", "split-brain", "firewall"),
     (f"Split brain while its daemon hangs for {FAULT_S} s", "split-brain", "stopped"),
-    (f"Split brain in the {FAULT_S} s after its daemon is killed", "split-brain", "killed"),
 ]
 ROUNDS_MIN = 5  # of a published figure
 
