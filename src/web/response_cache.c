@@ -283,7 +283,7 @@ static void fail_other_waiting_requests(struct response_cache *cache, const stru
     }
 }
 
-void response_cache_collect_result(struct response_cache *cache)
+void response_cache_collect_result(struct response_cache *cache, const char *status_version)
 {
     struct cache_entry *entry = cache->running;
     struct command_result result;
@@ -309,6 +309,10 @@ void response_cache_collect_result(struct response_cache *cache)
     release_cached_response(entry);
     if (result.output != NULL) {
         entry->response = create_command_response(result.output, result.output_len, &entry->route);
+    }
+    if (entry->response != NULL) {
+        /* Without this header, the page only requests the data once more. */
+        (void)MHD_add_response_header(entry->response, "Vipd-Status-Version", status_version);
     }
     entry->command_started_us = result.started_us;
     resume_waiting_requests(entry, entry->response == NULL);

@@ -61,8 +61,9 @@ void response_cache_detach_request(struct http_request *request);
 void response_cache_watch_and_refresh_route(struct response_cache *cache, const struct route *route);
 
 /* Stores the result of the command thread, if one is ready, and resumes the connections that wait for it. The
- * caller must call MHD_run() before it sleeps, so that those connections are served. */
-void response_cache_collect_result(struct response_cache *cache);
+ * caller must call MHD_run() before it sleeps, so that those connections are served. The response names
+ * `status_version`, the fingerprint of the latest status, because its data is at least as recent. */
+void response_cache_collect_result(struct response_cache *cache, const char *status_version);
 
 /* Starts the next scheduled command, if the command thread is free. Returns the milliseconds after
  * which it must be called again, or -1 if there is no such deadline. */

@@ -571,7 +571,7 @@ static int run_server_loop(struct http_server *server)
     };
 
     for (;;) {
-        response_cache_collect_result(server->cache);
+        response_cache_collect_result(server->cache, server->fingerprint);
         if (MHD_run(server->daemon) != MHD_YES) {
             return -EIO;
         }

@@ -85,7 +85,7 @@ function createClientSection({ clients }) {
     createElement("h3", {}, "Clients since the VIP came to its node"),
     clients.length > 0
       ? createTable(["Port", "Attempts", "Answers", "Refusals"], clients.map(createClientRow))
-      : createElement("p", {}, "No client has tried to connect."),
+      : createElement("p", {}, "No port has answered a client yet."),
   ];
 }
 

@@ -75,14 +75,16 @@ async function fetchApiJson({ path, acceptsErrors }) {
   if (!response.ok && !acceptsErrors) {
     throw new Error(json.error);
   }
-  return json;
+  return { value: json, version: response.headers.get("Vipd-Status-Version") };
 }
 
 async function loadPart(part) {
-  const { version, statusAt } = model;
+  const atRequest = { version: model.version, statusAt: model.statusAt };
   part.isLoading = true;
   try {
-    const value = await fetchApiJson(part);
+    const { value, version: servedVersion } = await fetchApiJson(part);
+    /* A request that has waited in the server's queue may be current for a later version. */
+    const { version, statusAt } = servedVersion && servedVersion === model.version ? model : atRequest;
     Object.assign(part, { value, version, currentAt: statusAt, error: null });
   } catch (error) {
     /* The part keeps its value and grows old, until a later status has it loaded. */

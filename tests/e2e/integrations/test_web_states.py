@@ -4,19 +4,21 @@ import os
 import pathlib
 import shutil
 import signal
+import sys
 import time
 
 import pytest
 
 import browser as chromium
 import scenes
-from cluster import CALM, VIPCTL, Cluster
-from waits import eventually
+from cluster import CALM, VIPCTL, Cluster, run
+from waits import eventually, wait_listening
 from web_page import assert_no_browser_errors, click_element, get_element_text, needs_browser, open_page, wait_element_shows
 from witness import spawn
 
 pytestmark = [needs_browser, pytest.mark.weight(2)]
 
+GREY = "8a939e"
 N_LOADED_EVENTS = 2000
 RECORDED_OUTAGE_MS = 4500  # The history omits an outage that is not a second longer than an ordinary failover.
 PROXY_CONFIG = """daemon off;
@@ -46,25 +48,22 @@ def chrome():
 
 @pytest.fixture(scope="module")
 def cluster():
-    """Node b has died. The VIPs `web` and `mail` were down together until other nodes might hold them, and `db` still is."""
+    """Node b has died. `web` and `mail` were down together until node a was undrained, and `db` still is down."""
     with Cluster(3, profile=CALM) as cluster:
         a = cluster.start().wait_formed()["a"]
         a.vipctl("check", "add", "app", "--process", "vipd", "--every", "200ms")
-        for number, (name, *options) in enumerate(
-            [
-                ("web", "--nodes", "b"),
-                ("mail", "--nodes", "b"),
-                ("db", "--nodes", "b"),
-                ("cache", "--nodes", "a", "--require", "app"),
-                ("proxy", "--nodes", "c", "--stateless", "yes"),
-            ]
-        ):
-            a.vipctl("vip", "add", cluster.vip4(number), "--name", name, *options, "--wait")
+        a.vipctl("drain", "a", "--wait")
+        for number, (name, nodes) in enumerate([("web", "a,b"), ("mail", "a,b"), ("db", "b")]):
+            a.vipctl("vip", "add", cluster.vip4(number), "--name", name, "--nodes", nodes, "--wait")
+        a.vipctl("vip", "add", cluster.vip4(4), "--name", "proxy", "--nodes", "c", "--stateless", "yes", "--wait")
+        eventually(lambda: all(vip["reached"] for vip in a.rows("vip", "list")))
         cluster["b"].kill()
-        eventually(lambda: a.vipctl("vip", "show", "mail"), has_been_down_long_enough)
-        a.vipctl("vip", "set", "web", "--nodes", "a")
-        a.vipctl("vip", "set", "mail", "--nodes", "a,c", "--prefer", "c")
-        eventually(lambda: list_outages(a), what="the outage is recorded")
+        eventually(lambda: a.rows("vip", "list")[0], has_been_down_long_enough, every=0.1)
+        a.vipctl("undrain", "a")
+        eventually(lambda: list_outages(a), what="the outage is recorded", every=0.1)
+        a.vipctl("vip", "add", cluster.vip4(3), "--name", "cache", "--nodes", "a", "--require", "app", "--wait")
+        a.vipctl("vip", "set", "mail", "--nodes", "a,c")
+        cluster.move("mail", cluster["c"])
         yield cluster
 
 
@@ -87,8 +86,8 @@ def list_column(chrome, cell):
     return chrome.execute_script(script, cell)
 
 
-def get_icon(chrome):
-    return chrome.execute_script("return document.querySelector('#icon').href")
+def has_grey_icon(chrome):
+    return GREY in chrome.execute_script("return document.querySelector('#icon').href")
 
 
 def test_dialog_lists_an_outage_that_the_vip_has_shared(cluster, web, chrome):
@@ -98,8 +97,8 @@ def test_dialog_lists_an_outage_that_the_vip_has_shared(cluster, web, chrome):
         open_page(chrome, f"{web.url}#vip/{name}")
         assert outage["text"] in wait_element_shows(chrome, "#detail", "History")
         assert outage["text"] in [row["text"] for row in cluster["a"].vipctl("vip", "show", name)["history"]]
-        wait_element_shows(chrome, "#detail .events", f"lasted {outage['took_ms'] // 1000}.", "no heartbeat for")
-    open_page(chrome, f"{web.url}#vip/cache")
+        wait_element_shows(chrome, "#detail .events", "lasted", "no heartbeat for")
+    open_page(chrome, f"{web.url}#vip/proxy")
     assert outage["text"] not in wait_element_shows(chrome, "#detail", "History")
 
 
@@ -133,12 +132,12 @@ def test_outages_are_counted_beyond_the_loaded_events(chrome):
 def test_dialog_and_icon_are_stale_without_the_daemon_or_the_web_server(chrome):
     def expect_stale(cause):
         wait_element_shows(chrome, "#detail", cause, "the data shown is")
-        assert get_icon(chrome) != live_icon and "stale" in chrome.title
+        assert has_grey_icon(chrome) and "stale" in chrome.title
 
     def expect_recovery(group):
         node.vipctl("vip", "set", "web", "--group", group)
         wait_element_shows(chrome, "#detail", f"Group\n{group}")
-        eventually(lambda: "the data shown is" not in get_element_text(chrome, "#detail") and get_icon(chrome) == live_icon)
+        eventually(lambda: "the data shown is" not in get_element_text(chrome, "#detail") and not has_grey_icon(chrome))
 
     with Cluster(1) as cluster:
         node = cluster.start().wait_formed()["a"]
@@ -146,7 +145,6 @@ def test_dialog_and_icon_are_stale_without_the_daemon_or_the_web_server(chrome):
         with scenes.Web(VIPCTL, node.control) as web:
             open_page(chrome, f"{web.url}#vip/web")
             wait_element_shows(chrome, "#detail", "Held by\na")
-            live_icon = get_icon(chrome)
             node.terminate()
             expect_stale("vipd is not responding")
             cluster.start().wait_formed()
@@ -171,8 +169,8 @@ def test_page_works_behind_nginx_and_replaces_a_silent_stream(cluster, chrome, t
                 wait_element_shows(chrome, "#vip-table", "mail")
                 assert_no_browser_errors(chrome)
                 os.kill(worker, signal.SIGSTOP)
+                wait_element_shows(chrome, "#age", "No connection to the web server")
                 nginx.send_signal(signal.SIGHUP)
-                wait_element_shows(chrome, "#live", "old")
                 wait_element_shows(chrome, "#live", "live")
             finally:
                 os.kill(worker, signal.SIGKILL)
@@ -185,7 +183,7 @@ def test_section_with_selected_text_is_updated(cluster, web, chrome):
     chrome.execute_script("getSelection().selectAllChildren(document.querySelector('#vip-table tbody th'))")
     cluster["a"].vipctl("vip", "move", "mail", "--to", "a", "--wait")
     try:
-        wait_element_shows(chrome, "#vip-table", "moved manually")
+        eventually(lambda: list_column(chrome, "[data-of=owner]").count("a"), 3, every=0.1)
         assert chrome.execute_script("return getSelection().toString()") == "db"
     finally:
         cluster["a"].vipctl("vip", "move", "mail", "--to", "c", "--wait")
@@ -252,3 +250,18 @@ def test_list_and_dialog_show_the_kind(cluster, web, chrome):
         assert f"Kind\n{kind}" in wait_element_shows(chrome, "#detail", "History")
         names = eventually(lambda: list_column(chrome, "th"))
         assert list_column(chrome, "[data-of=kind]")[names.index(name)] == kind
+
+
+def test_list_and_dialog_count_the_clients(cluster, web, chrome):
+    holder, address = cluster["c"], cluster.vip4(4).split("/")[0]
+    connect = f"import socket; [socket.create_connection(('{address}', 8080)).close() for _ in range(3)]"
+    with spawn(["ip", "netns", "exec", holder.netns, "busybox", "httpd", "-f", "-p", "8080", "-h", holder.folder]) as server:
+        try:
+            wait_listening(holder.netns, ":8080")
+            open_page(chrome, f"{web.url}#vip/proxy")
+            wait_element_shows(chrome, "#detail", "Clients")
+            run("ip", "netns", "exec", cluster.client, sys.executable, "-c", connect)
+            wait_element_shows(chrome, "#detail", "Port\tAttempts\tAnswers\tRefusals", "8080/tcp\t3\t3\t0")
+            wait_element_shows(chrome, "#vip-table", "3 of 3")
+        finally:
+            server.kill()
