@@ -24,8 +24,8 @@ const struct event_kind EVENT_KINDS[] = {
     [HISTORY_VIP_DELETE] = {.message = "VIP $ was deleted", .flags = EVENT_NOTIFIED | EVENT_OF_VIP},
     /** The VIP got a new owner, or lost its owner. That is a warning if a fault caused it. */
     [HISTORY_MOVE] = {.flags = EVENT_NOTIFIED | EVENT_OF_VIP, .alert = "VipdMoved", .label = "vip"},
-    /** The node was fenced, because its heartbeats stopped or it was shut down. After a shutdown, the
-     * severity is info. */
+    /** The node's lease is no longer renewed, because its heartbeats stopped or it was shut down. The host
+     * is not powered off. After a shutdown, the severity is info. */
     [HISTORY_FENCE] = {
         .message = "node $ failed (heartbeat timeout)",
         .flags = EVENT_NOTIFIED | EVENT_BEGINS_PROBLEM,

@@ -43,7 +43,7 @@ static const char *took_of(const struct vipd_value *row, char buf[TEXT_SIZE])
     {
         const char *key, *before, *after;
     } stages[] = { { "released_ms", "released ", "" }, { "held_ms", "held ", "" }, { "silent_ms", "no heartbeat for ", "" },
-                   { "fenced_ms", "", " after fencing" } };
+                   { "fenced_ms", "", " after its lease was withdrawn" } };
     struct buffer text = buffer_from_array(buf, TEXT_SIZE);
 
     FOR_ALL(stage, stages) {

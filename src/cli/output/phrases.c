@@ -69,7 +69,7 @@ static const struct phrase EVENT_KINDS[] = {
     {"voter", "became voter"},
     {"no-voter", "no longer voter"},
     {"leader", "became leader"},
-    {"fence", "node fenced"},
+    {"fence", "lease withdrawn"},
     {"clear", "lease expired"},
     {"admit", "node in service"},
     {"drain", "node drained"},
