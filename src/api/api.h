@@ -63,6 +63,7 @@ struct api_counter
 struct api_check
 {
     bool runs, passed;
+    bool cannot_run; /* as in struct check_result */
     int64_t at_ms; /* Unix, of the last result; 0 = none yet */
     const char *detail;
 };
@@ -166,6 +167,7 @@ struct api_survey
     uint64_t changed; /* the table's, and the nodes that were usable: 0 = not begun */
     uint64_t usable;
     uint64_t lost_with[NODES_MAX]; /* for each node that was looked at: standing_find_lost_nodes() */
+    uint64_t unrunnable[NODES_MAX]; /* for each node: the role checks that it cannot run */
     int next; /* node slot to be looked at; NODES_MAX = done */
     uint32_t stranded[NODES_MAX];                 /* VIPs that nobody could hold without that node ... */
     uint16_t named[NODES_MAX][API_SURVEY_NAMED];  /* ... the first of them, by slot */

@@ -79,6 +79,8 @@ static const struct problem_cause_row CAUSES[] = {
     [PROBLEM_CHECK_FAILING] = {"check-failing", "checks", NAMED(SEVERITY_WARNING, "VipdCheckFails",
         "check {subject} fails on {node}",
         "check {subject} no longer fails on {node}")},
+    /** The program of a health check, or a command in it, is missing on a node or may not be executed. */
+    [PROBLEM_CHECK_CANNOT_RUN] = {"check-cannot-run", "checks", WARNING(30)},
     /** A VIP depends on a health check that runs on every node and tests the VIP's own address or unit, which
      * cannot show that another node works. Or it requires a check with scope `owner`, and has no unit. */
     [PROBLEM_CHECK_CIRCULAR] = {"check-circular", "checks", WARNING(120)},

@@ -28,6 +28,7 @@
 #include "ownership/standing/vip_conditions.h"
 #include "placement/plan.h"
 #include "table/bgp.h"
+#include "table/role.h"
 #include "table/stateless.h"
 #include "table/track.h"
 #include "wire/value.h"
@@ -466,18 +467,38 @@ struct value *api_make_move_row(const struct api_call *call, const struct table 
                      api_get_node_name(table, vip->owner), api_get_node_name(table, move->to), reason_text(move->reason));
 }
 
-static struct value *stranded(const struct api_call *call, const struct plan_input *input, uint32_t n_moves)
+static struct value *list_vip_names(const struct api_call *call, const uint64_t *set)
 {
     struct value *names = value_array(call->arena);
-    uint64_t *set = call->scratch->taken;
 
-    (void)plan_stranded(input, call->scratch->moves, n_moves, set);
     for (int slot = 0; slot < call->table->vips_end && names != NULL && names->n < API_ROWS_MAX; slot++) {
         if (bitset_test(set, slot)) {
             value_say(call->arena, names, "%s", call->table->vips[slot].name);
         }
     }
     return names;
+}
+
+/* The planner does not count a VIP as stranded that would follow a promotion. Until then it is down, so this adds it to `down`, and returns
+ * the names of such VIPs. */
+static struct value *add_vips_awaiting_role(const struct api_call *call, const struct plan_input *input, uint32_t n_moves, uint64_t *down)
+{
+    uint64_t awaiting[VIPS_MAX / 64] = { 0 };
+    uint64_t left = input->usable & ~input->excluded & ~input->drained;
+
+    FOR_VIPS(slot, vip, call->table) {
+        bool loses_owner = vip->owner != SLOT_NONE && has_bit(input->excluded, vip->owner);
+        bitset_assign(awaiting, slot, loses_owner && role_can_move_vip(call->table, vip, left));
+    }
+    FOR_FIRST(move, call->scratch->moves, n_moves) {
+        if (move->to != SLOT_NONE) {
+            bitset_assign(awaiting, move->vip, false);
+        }
+    }
+    for (size_t word = 0; word < LENGTH(awaiting); word++) {
+        down[word] |= awaiting[word];
+    }
+    return list_vip_names(call, awaiting);
 }
 
 struct value *api_preview_moves(const struct api_call *call)
@@ -500,10 +521,15 @@ struct value *api_preview_moves(const struct api_call *call)
     for (uint32_t i = 0; i < n && i < API_ROWS_MAX; i++) {
         value_push(call->arena, rows, api_make_move_row(call, call->table, &call->scratch->moves[i]));
     }
-    struct value *nowhere = stranded(call, &input, n); /* and in scratch->taken */
+    (void)plan_stranded(&input, call->scratch->moves, n, call->scratch->taken);
+    struct value *awaiting = add_vips_awaiting_role(call, &input, n, call->scratch->taken);
+    struct value *nowhere = list_vip_names(call, call->scratch->taken);
     struct value *result = value_row(call->arena, "moves %u, quorum %d, voters %u, voters_left %u, rows %p, nowhere %p, services %p", n,
                                      survivors.has_quorum, __builtin_popcountll(call->table->voters), survivors.n_voters, rows, nowhere,
                                      api_predict_move_effects_on_services(call, call->scratch->moves, n, call->scratch->taken, failed));
+    if (value_first(awaiting) != NULL) {
+        value_put(call->arena, result, "awaits_role", awaiting);
+    }
     if (stateless_is_used(call->table)) {
         value_fill(call->arena, result, "has_stateless %d, all_stateless %d", true, stateless_covers_all_vips(call->table));
     }

@@ -5,12 +5,14 @@
 #include "api/cluster/survey.h"
 
 #include "api/api.h"
+#include "api/problems/own.h"
 #include "api/request/call.h"
 #include "api/service/service_standby.h"
 #include "ownership/core.h"
 #include "ownership/standing/standing.h"
 #include "ownership/view/lost_vips.h"
 #include "table/resting.h"
+#include "table/role.h"
 #include "table/stateless.h"
 #include "wire/value.h"
 
@@ -19,10 +21,20 @@ bool api_has_survey(const char *op)
     return streq(op, "status") || streq(op, "doctor");
 }
 
+static uint64_t get_unrunnable_roles(const struct api_view *view, int node)
+{
+    return view->table->roles != 0 ? api_get_unrunnable_checks(view, node) & view->table->roles : 0;
+}
+
 static bool is_current(const struct api_view *view, const struct api_survey *survey)
 {
     if (survey->changed != view->table->changed || survey->changed == 0 || survey->usable != api_get_usable_nodes(view)) {
         return false;
+    }
+    FOR_NODES(node, view->table) {
+        if (survey->unrunnable[node] != get_unrunnable_roles(view, node)) {
+            return false;
+        }
     }
     for (int node = 0; node < survey->next; node++) {
         if (view->table->nodes[node].used && survey->lost_with[node] != standing_find_lost_nodes(view->core, 1ull << node, view->now)) {
@@ -40,12 +52,50 @@ static bool is_here(const struct api_view *view, int node)
     return state != NODE_STATE_DOWN && state != NODE_STATE_FENCED;
 }
 
+/* Returns the nodes that the VIP could not follow to, even if their server were promoted. */
+static uint64_t find_nodes_without_role(const struct table *table, const struct api_survey *survey, const struct vip *vip)
+{
+    uint64_t roles = table_checks_of(table, vip) & table->roles & table->required;
+    uint64_t nodes = 0;
+
+    FOR_BITS(check, roles) {
+        nodes |= table->checks[check].bar.barred;
+        FOR_NODES(node, table) {
+            nodes |= (uint64_t)has_bit(survey->unrunnable[node], check) << node;
+        }
+    }
+    return nodes;
+}
+
+/* The planner expects another node to get the roles of a lost one. Adds the VIPs to `lost` for which that is in vain, and returns their number. */
+static uint32_t add_vips_without_successor(const struct api_view *view, const struct api_survey *survey, int node, uint64_t *lost)
+{
+    const struct table *table = view->table;
+    uint64_t left = survey->usable & ~survey->lost_with[node];
+    uint32_t n_added = 0;
+
+    if (table->roles == 0) {
+        return 0;
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (vip->owner != node || bitset_test(lost, slot) || !role_can_move_vip(table, vip, left)) {
+            continue;
+        }
+        if (!role_can_move_vip(table, vip, left & ~find_nodes_without_role(table, survey, vip))) {
+            bitset_assign(lost, slot, true);
+            n_added++;
+        }
+    }
+    return n_added;
+}
+
 static void look_at(const struct api_view *view, struct api_survey *survey, int node)
 {
     uint64_t *lost = view->scratch->taken;
 
     survey->lost_with[node] = standing_find_lost_nodes(view->core, 1ull << node, view->now);
     uint32_t n_lost = lost_vips_find(view->core, node, view->now, &view->scratch->plan, view->scratch->moves, lost);
+    n_lost += add_vips_without_successor(view, survey, node, lost);
     uint32_t n_named = 0;
     for (int slot = 0; slot < view->table->vips_end && n_named < MIN(n_lost, API_SURVEY_NAMED); slot++) {
         if (bitset_test(lost, slot)) {
@@ -66,6 +116,9 @@ bool api_survey_step(const struct api_view *view, struct api_survey *survey)
 {
     if (!is_current(view, survey)) {
         *survey = (struct api_survey){ .changed = view->table->changed, .usable = api_get_usable_nodes(view) };
+        FOR_NODES(node, view->table) {
+            survey->unrunnable[node] = get_unrunnable_roles(view, node);
+        }
     }
     skip_unused_slots(view, survey);
     /* Only the loss of an owner takes the planner, so a step ends with the first of those. */
@@ -140,6 +193,22 @@ static struct value *make_loss_row(const struct api_call *call, const struct nod
     return row;
 }
 
+/* Returns whether a VIP or a service outlasts the failure of its server only if another one is promoted. */
+static bool needs_promotion(const struct table *table)
+{
+    FOR_FIRST(service, table->services, table->services_end) {
+        if (service->name[0] != '\0' && service->check.role) {
+            return true;
+        }
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (vip->owner != SLOT_NONE && (table_checks_of(table, vip) & table->roles & table->required) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void api_put_node_loss_analysis(const struct api_call *call, struct value *result)
 {
     struct value *rows = value_array(call->arena);
@@ -152,5 +221,5 @@ void api_put_node_loss_analysis(const struct api_call *call, struct value *resul
     FOR_FIRST(loss, losses.items, losses.n) {
         value_push(call->arena, rows, make_loss_row(call, loss));
     }
-    value_fill(call->arena, result, "survives %d, losses %p", losses.n == 0, rows);
+    value_fill(call->arena, result, "survives %d, losses %p, needs_promotion %d?", losses.n == 0, rows, needs_promotion(call->table));
 }

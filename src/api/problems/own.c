@@ -116,6 +116,56 @@ static struct value *collect_failing_check_outputs(const struct api_call *call)
     return failing;
 }
 
+static uint64_t get_own_unrunnable_checks(const struct api_daemon *daemon)
+{
+    uint64_t checks = 0;
+
+    for (int slot = 0; daemon->checks != NULL && slot < CHECKS_MAX; slot++) {
+        checks |= (uint64_t)daemon->checks[slot].cannot_run << slot;
+    }
+    return checks;
+}
+
+uint64_t api_get_unrunnable_checks(const struct api_view *view, int node)
+{
+    const struct api_daemon *daemon = view->daemon;
+    uint64_t checks = 0;
+
+    if (view->table->nodes[node].id == daemon->id) {
+        return get_own_unrunnable_checks(daemon);
+    }
+    if (daemon->report == NULL) {
+        return 0;
+    }
+    FOR_ITEMS(name, value_get(daemon->report(daemon->reports_ud, node), "unrunnable")) {
+        int slot = table_check_by_name(view->table, value_as_string(name, ""));
+
+        if (slot != SLOT_NONE) {
+            checks |= UINT64_C(1) << slot;
+        }
+    }
+    return checks;
+}
+
+/* Adds a problem for each check that cannot run here, and returns their names. A role check has no other sign
+ * of that, because it fails on a replica anyway. */
+static struct value *diagnose_unrunnable_checks(const struct api_call *call)
+{
+    struct value *names = value_array(call->arena);
+
+    FOR_BITS(slot, get_own_unrunnable_checks(call->daemon)) {
+        const char *name = call->table->checks[slot].spec.name;
+
+        value_say(call->arena, names, "%s", name);
+        api_add_problem(call, PROBLEM_CHECK_CANNOT_RUN,
+                        "install the program in checks-dir, with the commands that it uses; it must be "
+                        "executable, owned by root and writable only by root",
+                        "check %s cannot run here, so it never passes: %s", name,
+                        call->daemon->checks[slot].detail);
+    }
+    return names;
+}
+
 struct value *api_own_report(const struct api_view *view, struct value_arena *arena)
 {
     struct api_call call = API_INTERNAL_CALL(view, arena);
@@ -139,10 +189,12 @@ struct value *api_own_report(const struct api_view *view, struct value_arena *ar
     api_add_arbiter_finding(&call);
     diagnose_connection_reset_support(&call);
     api_diagnose_keeping(&call);
+    struct value *unrunnable = diagnose_unrunnable_checks(&call);
     api_append_finding_rows(&call, api_take_findings(&call, false), rows);
     api_append_finding_rows(&call, api_take_findings(&call, true), rows);
 
-    struct value *report = value_row(arena, "rows %p, checks %p", rows, collect_failing_check_outputs(&call));
+    struct value *report = value_row(arena, "rows %p, checks %p, unrunnable %p", rows,
+                                     collect_failing_check_outputs(&call), unrunnable);
     api_put_own_arbiter_trial(&call, report);
     return report;
 }

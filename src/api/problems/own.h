@@ -16,4 +16,7 @@
  */
 const struct value *api_get_node_self_diagnostics(const struct api_call *call, int node);
 
+/* Returns the set of checks whose program `node` cannot run, as far as it has reported that. */
+uint64_t api_get_unrunnable_checks(const struct api_view *view, int node);
+
 #endif

@@ -228,6 +228,9 @@ static void show_plan(struct cli *cli, const struct vipd_value *result)
         }
         say(cli, "%s\n", JOIN(vipd_get(result, "nowhere")));
     }
+    if (vipd_get(result, "awaits_role") != NULL) {
+        say(cli, "down until another server is promoted: %s\n", JOIN(vipd_get(result, "awaits_role")));
+    }
     const struct vipd_value *rows = vipd_get(result, "rows");
     if (vipd_count(rows) > 0) {
         say(cli, "\n");

@@ -284,10 +284,11 @@ static void print_node_failure_tolerance(struct cli *cli, const struct vipd_valu
     }
     if (vipd_bool(survives, false)) {
         bool needs_gateway = vipd_get(vipd_get(status, "pair"), "gateway") != NULL;
-        char verdict[128];
+        char verdict[192];
 
-        TEXT_PRINT(verdict, "OK%s (any one node can fail%s)", describe_scope_of_redundancy(status),
-                   needs_gateway ? ", if the gateway stays up" : "");
+        TEXT_PRINT(verdict, "OK%s (any one node can fail%s%s)", describe_scope_of_redundancy(status),
+                   needs_gateway ? ", if the gateway stays up" : "",
+                   get_bool(status, "needs_promotion") ? "; a lost primary needs a promotion" : "");
         say(cli, "Redundancy: %s\n", COLOURED(verdict, COLOUR_GOOD));
     } else {
         say(cli, "Redundancy: %s\n", COLOURED("at risk (a node failure can take VIPs down)", COLOUR_BAD));

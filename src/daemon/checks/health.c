@@ -92,7 +92,7 @@ static void on_result(void *ud, const struct check_result *result)
     char *detail = health->details[watch->check];
 
     text_format(detail, CHECK_DETAIL_SIZE, "%s%s", result->outcome == CHECK_NOT_RUN ? "not run: " : "", result->detail);
-    health->checks[watch->check] = (struct api_check){.runs = true, .passed = passed, .at_ms = daemon_wall_ms(), .detail = detail};
+    health->checks[watch->check] = (struct api_check){.runs = true, .passed = passed, .cannot_run = result->cannot_run, .at_ms = daemon_wall_ms(), .detail = detail};
     if (result->is_extra) {
         report_extra_run(watch, result->outcome);
         return;

@@ -539,6 +539,24 @@ static enum check_outcome classify_child_result(const struct child_result *resul
     return result->passed ? CHECK_PASSED : CHECK_FAILED;
 }
 
+/* A shell exits with these codes if a command of the script is not executable, or is missing. */
+#define SHELL_CANNOT_EXECUTE 126
+#define SHELL_NOT_FOUND 127
+
+static struct check_result make_program_result(const struct check_run *run, enum check_outcome outcome, const struct child_result *child)
+{
+    struct check_result result;
+
+    if (child->end == CHILD_REFUSED) {
+        result = check_make_result(outcome, "program %s: %s", run->target.text, child->why);
+        result.cannot_run = outcome == CHECK_FAILED;
+        return result;
+    }
+    result = check_make_result(outcome, "%s", child->why);
+    result.cannot_run = child->end == CHILD_EXITED && (child->code == SHELL_CANNOT_EXECUTE || child->code == SHELL_NOT_FOUND);
+    return result;
+}
+
 static void on_ended(void *ud, const struct child_result *result)
 {
     struct check_run *run = ud;
@@ -553,11 +571,7 @@ static void on_ended(void *ud, const struct child_result *result)
         report(run, unit_check_make_result(result));
         break;
     case CHECK_EXEC:
-        if (result->end == CHILD_REFUSED) {
-            REPORT(run, outcome, "program %s: %s", run->target.text, result->why);
-        } else {
-            REPORT(run, outcome, "%s", result->why);
-        }
+        report(run, make_program_result(run, outcome, result));
         break;
     case CHECK_HTTP:
     case CHECK_TCP:

@@ -19,7 +19,8 @@ enum check_outcome
 struct check_result
 {
     enum check_outcome outcome;
-    bool is_extra;                  /* The scheduler sets this flag for a run of scheduled_check_add_run(). */
+    bool is_extra;   /* The scheduler sets this flag for a run of scheduled_check_add_run(). */
+    bool cannot_run; /* The run has failed because a program is missing, or may not be executed. */
     char detail[CHECK_DETAIL_SIZE]; /* one line for people, which no code may match */
 };
 

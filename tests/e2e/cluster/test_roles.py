@@ -91,6 +91,36 @@ def test_loss_is_not_survived_if_no_other_node_could_hold_the_vip(cluster):
     node.vipctl("vip", "set", "db", "--nodes", "all")
 
 
+def test_plan_lists_the_vip_that_waits_for_a_promotion(cluster):
+    plan = cluster["a"].vipctl("plan", "--fail", "a")
+    assert (plan["nowhere"], plan["awaits_role"]) == (["db"], ["db"])
+    assert cluster["a"].vipctl("plan", "--fail", "b")["nowhere"] == []
+
+
+def test_replicas_that_cannot_run_the_role_check_are_no_redundancy():
+    def install(node, script):
+        (node.folder / "checks/primary").write_text(f"#!/bin/sh\n{script}\n")
+        (node.folder / "checks/primary").chmod(0o755)
+
+    def read_status():
+        status = a.vipctl("status")
+        return status["survives"], sorted(row["node"] for row in status["problems"] if row["cause"] == "check-cannot-run")
+
+    with Cluster(3) as cluster:
+        a, b, c = cluster
+        for node in cluster:
+            (node.folder / "checks").mkdir(mode=0o755, parents=True)
+            node.extra["checks-dir"] = node.folder / "checks"
+        install(a, "true")
+        install(b, "missing-client --is-primary")
+        cluster.start().wait_formed()
+        a.vipctl("check", "add", "primary", "--exec", "primary", "--role", "--rise", "1")
+        a.vipctl("vip", "add", "10.77.1.1/16", "--name", "db", "--require", "primary", "--wait")
+        eventually(read_status, (False, ["b", "c"]), every=0.1)
+        install(c, "false")
+        eventually(read_status, (True, ["b"]), every=0.1)
+
+
 def test_switchover_raises_no_alarm(cluster):
     since = cluster["a"].vipctl("status")["index"]
     give_role(cluster, "b")
