@@ -29,6 +29,7 @@ struct checked_backend
     bool is_unproven;          /* See struct service_health. */
     bool has_first_run_ended;
     bool pings_by_tcp; /* See struct check_job. */
+    uint16_t port;     /* the port at which the backend served when it was last updated */
 
     /*
      * The following fields are for a service in direct mode, whose backends must have the service's VIPs
@@ -55,6 +56,8 @@ struct checked_service
 {
     struct service_status status;
     struct check_spec check; /* the definition with which the backends are scheduled */
+    enum service_protocol protocol;
+    enum service_mode mode;
     struct checked_backend *backends[BACKENDS_MAX];
     struct silence_trial trial;
 };
@@ -410,6 +413,15 @@ static void update_check_timer(struct checked_backend *backend)
 
 /* ------------------------------------------------------ Starting and stopping checks when services change */
 
+/* Returns whether the backend's last run still says something about the service's new definition. */
+static bool is_last_run_relevant(const struct checked_backend *backend, const struct service *service)
+{
+    const struct checked_service *before = &backend->backends->services[backend->service];
+
+    return check_spec_equal(&before->check, &service->check) && before->protocol == service->protocol &&
+           before->mode == service->mode && backend->port == make_backend_endpoint(backend, 0).port;
+}
+
 /* Updates a backend's check state and timer from the definition in service->backends[position]. */
 static void update_backend(struct checked_backend *backend, const struct service *service, int position)
 {
@@ -434,7 +446,8 @@ static void update_backend(struct checked_backend *backend, const struct service
         backend->status.n_fresh_passes = 0;
         scheduled_check_stop(backend->schedule);
     }
-    if (!check_spec_equal(&backend->backends->services[backend->service].check, &service->check)) {
+    if (!is_last_run_relevant(backend, service)) {
+        backend->port = make_backend_endpoint(backend, 0).port;
         health->has_last_run_failed = false;
         health->why[0] = '\0';
         scheduled_check_stop(backend->schedule);
@@ -495,6 +508,8 @@ static void update_service_backends(struct backends *backends, int slot, const s
         update_backend(backend, service, i);
     }
     checked->check = service->check;
+    checked->protocol = service->protocol;
+    checked->mode = service->mode;
     FOR_FIRST(backend, before.backends, before.status.n_backends) {
         if (!find_backend(checked, &(*backend)->status.at)) {
             destroy_backend(*backend);
