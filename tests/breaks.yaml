@@ -29,3 +29,5 @@
   changelog: Give every new service `--allow`
 - pattern: 'key rotate --dry-run.*exit 6 instead of 0'
   changelog: If a script runs `vipctl key rotate` without a new key, expect exit code 6
+- pattern: '--wait.*exit 5 instead of 0 \(vipctl: committed, but now '
+  changelog: expect exit code 5 when a VIP or service that was served no longer is

@@ -250,13 +250,13 @@ const char *vipd_version(void);
  *   vip.enable, vip.disable: vips: names -> the same, and unchanged
  *   group.set: name, set: {stateless} -> the same
  *   drain, undrain: node -> the same
- *   apply: text: [pieces], name?, if_rev?, when_free?, prune? -> {changed, revision, changes, add, change, delete, wait};
+ *   apply: text: [pieces], name?, if_rev?, when_free?, prune?, undo? -> {changed, revision, changes, add, change, delete, wait};
  *     without prune, omitted settings keep their values, and a document that would delete an object is refused with 3
  *   rollback: revision, if_rev? -> the same
  *   diff: text: [pieces], name?, prune? -> {differs, revision, changes, add, change, delete, unsafe?, hint?}
  *   export: secrets?: URLs of webhooks in full, for administrators -> {cluster, revision, text: [pieces],
  *     secrets?: it has such URLs}
- *   revisions -> {rows}
+ *   revisions -> {rows, last_apply: {revision, previous, undone, is_current}}
  *   maintenance.plan: nodes?: [..] -> as in docs/operate/maintenance.md
  *   maintenance.show -> the same
  *   maintenance.begin: command: [words], runner (random), settle_ms, drain_ms, return_ms, restart?, nodes?: [..] -> {changed,

@@ -117,6 +117,8 @@ static const struct
     [ERROR_OUTCOME_UNKNOWN] = {"outcome-unknown", 5},
     /** The change was committed, but is not known to be in effect yet. */
     [ERROR_NOT_IN_EFFECT] = {"not-in-effect", 5},
+    /** `apply --undo` was committed, and has been rolled back. */
+    [ERROR_UNDONE] = {"undone", 5},
     /** The daemon was too busy to start the request. Nothing was changed. */
     [ERROR_OVERLOADED] = {"overloaded", 5},
     /** The named object, file or path does not exist. */

@@ -71,6 +71,7 @@ enum error_cause
     ERROR_TIMEOUT,
     ERROR_OUTCOME_UNKNOWN,
     ERROR_NOT_IN_EFFECT,
+    ERROR_UNDONE,
     ERROR_OVERLOADED,
 
     /* Exit code 6. */

@@ -68,21 +68,36 @@ static void wait_over(struct vipd_reply *reply, const struct vipd_reply *turn, u
     reply->reply = (struct control_reply){ .code = CONTROL_DONE, .index = index, .result = result };
 }
 
-static void wait_failed(struct vipd_reply *reply, const char *why, uint32_t timeout_ms)
+/* Returns the daemon's hint as a string of the reply, or `otherwise` if the daemon has given none. */
+static const char *keep_hint(struct vipd_reply *reply, const char *hint, const char *otherwise)
+{
+    return hint[0] != '\0' ? value_as_string(value_string(&reply->arena, hint), otherwise) : otherwise;
+}
+
+static void wait_failed(struct vipd_reply *reply, const char *why, const char *hint, uint32_t timeout_ms)
 {
     char text[512];
 
     TEXT_PRINT(text, "committed, but not in effect after %u.%u s: %s", timeout_ms / 1000,
              timeout_ms % 1000 / 100, why);
-    ask_say(reply, ERROR_NOT_IN_EFFECT, "the cluster keeps working on the change; vipctl status and vipctl explain show the progress", text);
+    ask_say(reply, ERROR_NOT_IN_EFFECT,
+            keep_hint(reply, hint, "the cluster keeps working on the change; vipctl status and vipctl explain show the progress"), text);
 }
 
-static void wait_given_up(struct vipd_reply *reply, const char *why)
+static void wait_given_up(struct vipd_reply *reply, const char *cause, const char *why, const char *hint)
 {
     char text[512];
 
-    TEXT_PRINT(text, "committed, but it could not be carried out: %s", why);
-    ask_say(reply, ERROR_NOT_IN_EFFECT, "vipctl doctor on that node shows the error; to try again, run vipctl vip move VIP --to NODE", text);
+    if (streq(cause, "undone")) {
+        TEXT_PRINT(text, "the change was undone, because %s", why);
+        ask_say(reply, ERROR_UNDONE, keep_hint(reply, hint, NULL), text);
+    } else if (streq(cause, "not-served")) {
+        TEXT_PRINT(text, "committed, but now %s", why);
+        ask_say(reply, ERROR_NOT_IN_EFFECT, keep_hint(reply, hint, "the change stays in force until you reverse it"), text);
+    } else {
+        TEXT_PRINT(text, "committed, but it could not be carried out: %s", why);
+        ask_say(reply, ERROR_NOT_IN_EFFECT, "vipctl doctor on that node shows the error; to try again, run vipctl vip move VIP --to NODE", text);
+    }
 }
 
 static void wait_gone(struct vipd_reply *reply)
@@ -136,6 +151,7 @@ int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_
     bool changed = value_get_bool(reply->reply.result, "changed", true);
     uint64_t index = reply->reply.index;
     char why[400] = "the daemon did not answer";
+    char hint[400] = "";
     bool told = false; /* `why` is what a node that knows has said */
 
     if (named == NULL) {
@@ -154,6 +170,7 @@ int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_
         } else if (r == 0 && (turn.reply.code == CONTROL_DONE || !told)) {
             told = turn.reply.code == CONTROL_DONE;
             TEXT_COPY(why, why_not(&turn));
+            TEXT_COPY(hint, value_get_string(turn.reply.result, "hint", ""));
         }
         bool is_pending = r == 0 && turn.reply.code == CONTROL_DONE;
         uint64_t drain_ms = is_pending ? value_get_uint(turn.reply.result, "drain_timeout_ms", 0) : 0;
@@ -165,9 +182,11 @@ int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_
         bool refused = r == 0 && turn.reply.code != CONTROL_DONE && turn.reply.code != CONTROL_NO_QUORUM &&
                        turn.reply.code != CONTROL_TIMEOUT && turn.reply.code != CONTROL_FAILED;
         bool is_given_up = r == 0 && turn.reply.code == CONTROL_DONE && value_get_bool(turn.reply.result, "given_up", false);
+        if (is_given_up) {
+            wait_given_up(reply, value_get_string(turn.reply.result, "cause", ""), why, hint);
+        }
         value_arena_close(&turn.arena);
         if (is_given_up) {
-            wait_given_up(reply, why);
             return 0;
         }
         if (r < 0 && exchange_is_gone(asking->client)) {
@@ -178,7 +197,7 @@ int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_
             return MIN(r, 0);
         }
         if (refused || exchange_now_ms() + ASK_PAUSE_MS >= asking->deadline_ms) {
-            wait_failed(reply, why, timeout_ms);
+            wait_failed(reply, why, hint, timeout_ms);
             return 0;
         }
         exchange_pause(ASK_PAUSE_MS); /* an answerer that is settled at once never, or a refusal at once, must not spin */

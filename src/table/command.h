@@ -60,12 +60,13 @@ enum command_type
     COMMAND_LONG_LEASE,  /* It begins the next phase of long leases (table/long_lease.h). Since format 6. */
     COMMAND_SERVING,     /* It records whether held VIPs serve their clients (table/serving.h). Since format 7. */
     COMMAND_KINDS,       /* It confirms the changes of the VIPs' kinds (table/kind_change.h). Since format 9. */
+    COMMAND_UNDO,        /* It records the leader's verdict on a document (table/last_apply.h). Since format 10. */
 #if VIPD_PRETEND_FORMAT
     COMMAND_MARK = 250, /* the command that a pretended next version has: leaves a text in the table */
 #endif
 };
 
-#define COMMAND_LAST COMMAND_KINDS
+#define COMMAND_LAST COMMAND_UNDO
 #if !VIPD_PRETEND_FORMAT
 ASSERT_ENUM_RANGE(command_type, COMMAND_FOUND, COMMAND_LAST);
 #endif
@@ -224,6 +225,10 @@ struct apply_command
     const struct node_item *nodes;
     uint32_t kept_size;
     const char *kept; /* the document of the revision before, to go back to; size 0 = too long to be kept */
+    bool is_rollback;  /* since format 10, like the next three */
+    uint64_t restores; /* the revision to which a rollback returns */
+    bool is_watched;   /* The cluster undoes the change if it harms `watched`. */
+    struct watched watched;
 };
 
 /* Which attributes a COMMAND_NODE_SET changes. */
@@ -402,6 +407,7 @@ struct command
         } outage;
         struct serving_command serving;
         struct kinds_command kinds;
+        struct undo_command undo;
         char mark[NAME_SIZE]; /* COMMAND_MARK */
         struct group group;
         struct apply_command apply;

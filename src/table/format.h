@@ -29,6 +29,7 @@
  * - A node reports its flapping interfaces (placement.md), and a move can have the cause `link-flapping`.
  * - A node reports the dead ports of VIPs (serving.md) and a lost gateway (stateless.md), and a VIP can move for either.
  * - The request `clients.report`, the trial of a move in heartbeats, and the refusal for unanswered clients (serving.md).
+ * - The record of the last applied document (changes.md), `COMMAND_UNDO`, and the events `undo` and `undo-failed`.
  */
 
 #define ARBITER_UNSET_FORMAT 10 /* The setting `arbiter` has `auto` in place of `unset`, and a leader may have chosen the gateway. */
@@ -40,6 +41,7 @@
 #define RESULT_LIMITS_FORMAT 10 /* The limits of checks and tracked interfaces count what a change removes. */
 #define RETIRED_SETTINGS_FORMAT 10 /* The retired settings and the state of long leases are stored. */
 #define ROLE_BAR_FORMAT 10 /* No server is barred as a stale primary. */
+#define UNDO_FORMAT 10 /* The table has no record of the last applied document. */
 
 /* ------------------------------------------------------------------ format 9 */
 

@@ -94,8 +94,10 @@ enum history_kind
     HISTORY_NOT_SERVING, /* Since format 7. The VIP is held by `from`, but is not serving (table/serving.h). */
     HISTORY_NOT_SERVING_END,
     HISTORY_YIELDED_BRANCH, /* Since format 8. Node `to` has given up its branch, and has saved its configuration. */
+    HISTORY_UNDO,        /* Since format 10. The last document is being undone. The subject is the VIP or service that it has harmed. */
+    HISTORY_UNDO_FAILED, /* The subject is the revision that could not be restored. */
 };
-#define HISTORY_KINDS_N 83
+#define HISTORY_KINDS_N 85
 ASSERT_ENUM_COUNT(history_kind, HISTORY_KINDS_N);
 
 /* Returns whether history_was has a backend of the service that is the entry's subject. */

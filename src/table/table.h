@@ -15,6 +15,7 @@
 #include "table/kind_change.h"
 #include "table/node_fault.h"
 #include "table/history_entry.h"
+#include "table/last_apply.h"
 #include "table/long_lease.h"
 #include "table/maintenance.h"
 #include "table/pair.h"
@@ -283,6 +284,7 @@ struct table
     uint64_t changed;      /* index of the last entry that changed nodes, VIPs, groups or settings */
     uint64_t revision;     /* index of the last entry that changed what a cluster document says */
     int64_t revised_ms;    /* the Unix time of that entry, but always later than that of the revision before it; since format 8 */
+    struct last_apply last_apply; /* since format 10 */
     uint64_t managed_index; /* index of the last entry that changed a managed object; 0 if there never was one */
     uint64_t rebalance;    /* index of the request to even out the loads that is under way; 0 = none */
     struct node nodes[NODES_MAX];

@@ -257,6 +257,10 @@ const char *history_kind_text(enum history_kind kind)
         return "takeover";
     case HISTORY_SPLIT_BRAIN:
         return "split-brain";
+    case HISTORY_UNDO:
+        return "undo";
+    case HISTORY_UNDO_FAILED:
+        return "undo-failed";
     case HISTORY_YIELDED_BRANCH:
         return "changes-saved";
     case HISTORY_BACKEND_FAILS:

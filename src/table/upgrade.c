@@ -58,6 +58,8 @@ uint32_t format_since(enum command_type type)
         return 7;
     case COMMAND_KINDS:
         return 9;
+    case COMMAND_UNDO:
+        return UNDO_FORMAT;
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:
         return FORMAT_LAST;

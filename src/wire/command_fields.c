@@ -129,6 +129,12 @@ static FIELDS(KINDS,
     UINT(command, kinds.committed),
     UINT(command, kinds.observed));
 
+static FIELDS(UNDO,
+    UINT(command, undo.revision),
+    UINT_UPTO(command, undo.state, UNDO_STATES_N - 1),
+    TEXT(command, undo.subject),
+    TEXT(command, undo.why));
+
 static FIELDS(GROUP_SET, PART(command, group, GROUP_FIELDS));
 
 static FIELDS(CONFLICT,
@@ -406,7 +412,11 @@ static FIELDS(APPLY_FIELDS,
 static FIELDS(APPLY,
     PART(command, apply, APPLY_FIELDS),
     UINT_UPTO(command, probe_rule, PROBE_RULE_WHEN_FREE, .since = 6),
-    BOOL(command, is_forced, .since = 9));
+    BOOL(command, is_forced, .since = 9),
+    BOOL(command, apply.is_rollback, .since = UNDO_FORMAT),
+    UINT(command, apply.restores, .since = UNDO_FORMAT),
+    BOOL(command, apply.is_watched, .since = UNDO_FORMAT),
+    STRUCT(command, apply.watched, WATCHED_FIELDS, .since = UNDO_FORMAT));
 /* clang-format on */
 
 #if VIPD_PRETEND_FORMAT
@@ -461,6 +471,7 @@ const struct field *command_get_field_table(uint64_t type)
         [COMMAND_LONG_LEASE] = LONG_LEASE,
         [COMMAND_SERVING] = SERVING,
         [COMMAND_KINDS] = KINDS,
+        [COMMAND_UNDO] = UNDO,
 #if VIPD_PRETEND_FORMAT
         [COMMAND_MARK] = MARK,
 #endif

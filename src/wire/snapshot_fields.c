@@ -57,6 +57,13 @@ static FIELDS(KIND_CHANGES,
     TEXT(kind_changes, removed_node),
     LIST(kind_changes, deleted, n_deleted, DELETED_ADDRESSES_MAX, DELETED_ADDRESS));
 
+static FIELDS(LAST_APPLY,
+    UINT(last_apply, revision),
+    UINT(last_apply, previous),
+    UINT_UPTO(last_apply, state, UNDO_STATES_N - 1),
+    STRUCT(last_apply, watched, WATCHED_FIELDS),
+    TEXT(last_apply, why));
+
 FIELDS(SNAPSHOT_HEAD,
     TEXT(table, cluster),
     UINT(table, cluster_id),
@@ -85,7 +92,8 @@ FIELDS(SNAPSHOT_HEAD,
     UINT(table, managed_index, .since = 8),
     INT_FROM(table, revised_ms, 0, INT64_MAX, .since = 8),
     BOOL(table, keeps_unsuitable_gateway, .since = 8, .until = 9),
-    STRUCT(table, kinds, KIND_CHANGES, .since = 9));
+    STRUCT(table, kinds, KIND_CHANGES, .since = 9),
+    STRUCT(table, last_apply, LAST_APPLY, .since = UNDO_FORMAT));
 
 FIELDS(SNAPSHOT_NODE,
     UINT(node, id),

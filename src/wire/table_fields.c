@@ -93,6 +93,12 @@ FIELDS(SETTINGS_FIELDS,
     BOOL(settings, retired.ignores_refused_clients, .since = 9, .until = 9),
     BOOL(settings, retired.lacks_input_filter, .since = 9, .until = 9));
 
+static FIELDS(SET_WORD, ITEM_UINT(uint64_t, UINT64_MAX));
+
+FIELDS(WATCHED_FIELDS,
+    LIST(watched, vips, n_vip_words, VIPS_MAX / 64, SET_WORD),
+    LIST(watched, services, n_service_words, (SERVICES_MAX + 63) / 64, SET_WORD));
+
 FIELDS(VOTING_FIELDS,
     UINT_UPTO(voting, count, VOTERS_MAX),
     UINT(voting, replace_ms));

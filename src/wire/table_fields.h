@@ -10,6 +10,7 @@
 extern const struct field TIMING_FIELDS[];
 extern const struct field TUNED_FIELDS[];
 extern const struct field SETTINGS_FIELDS[];
+extern const struct field WATCHED_FIELDS[];
 extern const struct field VOTING_FIELDS[];
 extern const struct field PAIR_TERMS_FIELDS[];
 extern const struct field GROUP_FIELDS[];

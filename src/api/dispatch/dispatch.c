@@ -7,6 +7,7 @@
 
 #include "api/api.h"
 #include "api/dispatch/operation.h"
+#include "api/dispatch/watched.h"
 #include "api/document/document.h"
 #include "api/request/call.h"
 #include "api/request/refusal.h"
@@ -129,6 +130,38 @@ static bool is_noop_command(const struct table *table, const struct command *com
     return false;
 }
 
+/* Returns the call's note, ready to take further details for the reply. */
+static struct api_note *open_note(const struct api_call *call)
+{
+    struct api_note *note = call->view->note;
+
+    if (note->changes == NULL) {
+        note->changes = value_map(note->arena);
+        note->wait = value_map(note->arena);
+    }
+    return note;
+}
+
+/* Saves what must stay served: for the client's wait, and with --undo also in the command. */
+static void save_watched(const struct api_call *call, struct command *command)
+{
+    bool wants_undo = api_wants_undo(call->request);
+    struct watched watched;
+
+    if (call->view->note == NULL || !api_choose_watched(call, command, wants_undo, &watched)) {
+        return;
+    }
+    struct api_note *note = open_note(call);
+    value_put(note->arena, note->wait, "watched", api_encode_watched(note->arena, &watched));
+    if (command->type == COMMAND_APPLY && command->apply.kept_size != 0) {
+        value_put_uint(note->arena, note->wait, "previous", call->table->revision);
+    }
+    if (wants_undo) {
+        command->apply.is_watched = true;
+        command->apply.watched = watched;
+    }
+}
+
 /* Reviews the request's command, and saves the warnings for the reply. Returns false after rejecting the
  * request. */
 static bool review_command(const struct api_call *call, const struct command *command)
@@ -144,14 +177,9 @@ static bool review_command(const struct api_call *call, const struct command *co
     if (!api_review_change(call, &change, arena, warnings)) {
         return false;
     }
-    if (note == NULL || value_first(warnings) == NULL) {
-        return true;
+    if (note != NULL && value_first(warnings) != NULL) {
+        value_put(arena, open_note(call)->changes, "warnings", warnings);
     }
-    if (note->changes == NULL) {
-        note->changes = value_map(arena);
-        note->wait = value_map(arena);
-    }
-    value_put(arena, note->changes, "warnings", warnings);
     return true;
 }
 
@@ -181,7 +209,11 @@ static bool translate_request(const struct api_call *call, struct command *comma
         api_outcome(call->view, call->request, &unchanged, call->arena, call->reply);
         return false;
     }
-    return review_command(call, command);
+    if (!review_command(call, command)) {
+        return false;
+    }
+    save_watched(call, command);
+    return true;
 }
 
 int api_command(const struct api_view *view, const struct control_request *request, const char *who,

@@ -220,6 +220,10 @@ bool api_apply_document(const struct api_call *call, struct command *command)
     if (!revision_is(call)) {
         return false;
     }
+    if (api_wants_undo(call->request) && call->table->format < UNDO_FORMAT) {
+        api_reject(call, ERROR_NEEDS_NEWER_FORMAT, "upgrade every node first, or use --wait", "--undo needs data format %u", UNDO_FORMAT);
+        return false;
+    }
     if (!judge(call, call->request->force, &document) || !validate_deletions(call, document)) {
         return false;
     }
@@ -231,8 +235,15 @@ bool api_apply_document(const struct api_call *call, struct command *command)
     }
     TEXT_PRINT(command->apply.source, "%.63s",
              strrchr(source, '/') != NULL ? strrchr(source, '/') + 1 : source);
-    if (cluster_changes(&document->changes) && !keep(call, command) && !call->request->force) {
-        api_reject(call, ERROR_NO_ROLLBACK, NOT_KEPT_HINT, NOT_KEPT);
+    if (command->apply.source[0] == '\0') {
+        TEXT_COPY(command->apply.source, "document"); /* The table tells a document from other changes by its name. */
+    }
+    if (streq(call->request->op, "rollback")) {
+        command->apply.is_rollback = true;
+        command->apply.restores = value_as_uint(api_get_arg(call, "revision"), 0);
+    }
+    if (cluster_changes(&document->changes) && !keep(call, command) && (!call->request->force || api_wants_undo(call->request))) {
+        api_reject(call, ERROR_NO_ROLLBACK, api_wants_undo(call->request) ? NOT_KEPT_HINT ", without --undo" : NOT_KEPT_HINT, NOT_KEPT);
         return false;
     }
     command->format = call->table->format;

@@ -68,14 +68,21 @@ void api_put_predicted_effects(struct value_arena *arena, struct value *result, 
                effects->services != NULL ? effects->services : value_array(arena));
 }
 
-static struct value *wait_for(const struct api_view *view, const struct control_request *request,
-                              struct value_arena *arena)
+static struct value *wait_for(const struct api_call *call, const struct outcome *outcome)
 {
-    if (!api_has_document(request->op)) {
-        return api_make_wait_args(arena, request);
+    struct value *saved = call->view->note != NULL ? call->view->note->wait : NULL;
+
+    if (!api_has_document(call->request->op)) {
+        return value_fill(call->arena, api_make_wait_args(call->arena, call->request), "watched %p?", value_get(saved, "watched"));
     }
     /* A request that was done before is not judged again, so what it changed is not known any more: all VIPs. */
-    return view->note != NULL && view->note->wait != NULL ? view->note->wait : value_map(arena);
+    struct value *wait = saved != NULL ? saved : value_map(call->arena);
+    if (api_wants_undo(call->request) && outcome->index != 0) {
+        value_put_uint(call->arena, wait, "undo", outcome->index);
+    } else if (outcome->index == 0 && last_apply_is_open(call->table)) {
+        value_put_uint(call->arena, wait, "undo", call->table->revision); /* The same document may still be undone. */
+    }
+    return wait;
 }
 
 static void note_retired_settings(const struct api_call *call, struct value *warnings)
@@ -164,7 +171,7 @@ void api_outcome(const struct api_view *view, const struct control_request *requ
         value_put_bool(arena, result, "would_change", view->note != NULL && view->note->effects.would_change);
         api_put_predicted_effects(arena, result, view->note != NULL ? &view->note->effects : &(struct api_effects){ .moves = NULL });
     }
-    struct value *wait = request->dry_run ? NULL : wait_for(view, request, arena);
+    struct value *wait = request->dry_run ? NULL : wait_for(&call, outcome);
     value_fill(arena, result, "wait %p?", wait);
     reply.result = result;
     if (value_failed(arena)) {

@@ -11,6 +11,7 @@
 #include "api/cluster/member.h"
 #include "api/cluster/rows.h"
 #include "api/dispatch/group_wait.h"
+#include "api/dispatch/wait_served.h"
 #include "api/problems/kernel_errors.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"
@@ -436,7 +437,12 @@ bool api_settled(const struct api_view *view, const struct control_request *requ
     enum wait_cause cause;
 
     *ret_bad = is_bad(request);
-    return !*ret_bad && settled(view, request, why, &cause);
+    if (*ret_bad || !settled(view, request, why, &cause)) {
+        return false;
+    }
+    AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
+    const struct api_call call = API_INTERNAL_CALL(view, &arena);
+    return api_judge_served_wait(&call, request->args).cause == WAIT_CAUSE_NONE;
 }
 
 /* Adds what a client needs to show the progress of a drain, and to allow for its length. */
@@ -475,6 +481,14 @@ struct value *api_show_wait_state(const struct api_call *call)
     }
     enum wait_cause cause;
     bool done = settled(call->view, call->request, why, &cause);
+    const struct served_wait served = api_judge_served_wait(call, call->request->args);
+    /* A move goes on until the timeout, but a document that has done harm should be rolled back at once. */
+    bool ends_early = served.has_failed && served.hint != NULL;
+    value_fill(call->arena, result, "hint %s?", served.hint);
+    if (served.cause != WAIT_CAUSE_NONE && (done || ends_early)) {
+        return value_fill(call->arena, result, "settled %d, why %s, cause %s, given_up %d?", false, served.why,
+                          api_wait_cause_to_string(served.cause), served.has_failed);
+    }
     value_fill(call->arena, result, "settled %d", done);
     put_kept_connections(call, result, node);
     const struct vip *stuck = done ? NULL : find_failed_provider_move(call->view, call->request->args);

@@ -46,4 +46,7 @@ void api_put_saved_changes(const struct api_call *call, struct value *result);
  */
 void api_load_result_of_repeated_request(const struct api_call *call);
 
+/* Returns whether the request is an `apply --undo`. */
+bool api_wants_undo(const struct control_request *request);
+
 #endif

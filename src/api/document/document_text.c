@@ -21,6 +21,11 @@ bool api_has_document(const char *op)
     return streq(op, "apply") || streq(op, "diff") || streq(op, "rollback");
 }
 
+bool api_wants_undo(const struct control_request *request)
+{
+    return streq(request->op, "apply") && value_get_bool(request->args, "undo", false);
+}
+
 /* The pieces of `text`, joined; NULL after the refusal. */
 static char *join(const struct api_call *call, size_t *ret_len)
 {
@@ -174,5 +179,8 @@ struct value *api_list_revisions(const struct api_call *call)
                                                 (uintmax_t)deflated_get_text_len(kept->text, kept->size)));
     }
     value_push(call->arena, rows, value_row(call->arena, "revision %ju, current %d", table->revision, true));
-    return value_row(call->arena, "rows %p", rows);
+    const struct last_apply *last = &table->last_apply;
+    return value_row(call->arena, "rows %p, last_apply %p", rows,
+                     value_row(call->arena, "revision %ju, previous %ju, undone %d, is_current %d", last->revision, last->previous,
+                               last->state == UNDO_DONE, last->revision == table->revision));
 }

@@ -78,6 +78,17 @@ const struct event_kind EVENT_KINDS[] = {
         .label = "vip",
     },
     [HISTORY_APPLY] = {.message = "document $ was applied", .flags = EVENT_NOTIFIED},
+    /** A document that was applied with `--undo` has harmed a VIP or a service, so the cluster rolls it back. */
+    [HISTORY_UNDO] = {
+        .message = "the last document is being undone, because $ is no longer served",
+        .flags = EVENT_NOTIFIED,
+        .severity = SEVERITY_WARNING,
+    },
+    [HISTORY_UNDO_FAILED] = {
+        .message = "the last document could not be undone; vipctl rollback $ shows why",
+        .flags = EVENT_NOTIFIED,
+        .severity = SEVERITY_CRITICAL,
+    },
     [HISTORY_NODE_ADD] = {.message = "node $ was added", .flags = EVENT_NOTIFIED},
     [HISTORY_NODE_SET] = {.message = "the name, address or role of node $ was changed"},
     [HISTORY_NODE_REMOVE] = {.message = "node $ is being removed", .flags = EVENT_NOTIFIED},

@@ -144,6 +144,15 @@ const char *api_wait_cause_to_string(enum wait_cause cause)
     case WAIT_CAUSE_UNIT_MOVE_FAILED:
         /** A VIP stays on its node, because its unit fails on the target of the move. */
         return "unit-move-failed";
+    case WAIT_CAUSE_NOT_SERVED:
+        /** A VIP or service that was served before the change is not, or has not been checked since. */
+        return "not-served";
+    case WAIT_CAUSE_WATCHING:
+        /** The cluster is still watching or undoing a document that was applied with `--undo`. */
+        return "watching";
+    case WAIT_CAUSE_UNDONE:
+        /** That document has been rolled back. */
+        return "undone";
     }
     return NULL;
 }

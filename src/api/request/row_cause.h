@@ -62,6 +62,9 @@ enum wait_cause
     WAIT_CAUSE_REBALANCING,
     WAIT_CAUSE_PROVIDER_MOVE_FAILED,
     WAIT_CAUSE_UNIT_MOVE_FAILED,
+    WAIT_CAUSE_NOT_SERVED,
+    WAIT_CAUSE_WATCHING,
+    WAIT_CAUSE_UNDONE,
 };
 
 /* Each of these functions returns the static code for `cause`, or NULL if there is no cause. */

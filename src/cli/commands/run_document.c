@@ -174,6 +174,7 @@ static int state_apply(struct cli *cli, const char *document)
 #define DOCUMENT_MAX (8u << 20) /* bytes; the daemon says the same with the place */
 #define FED_MS 2000            /* for the program before a pipe to write */
 #define WHEN_FREE_MS 60000      /* for which --when-free waits, unless another --timeout is given */
+#define UNDO_WAIT_MS 60000      /* likewise for --undo */
 #define PIECE_BYTES (32u << 10) /* of a text of a request */
 
 /* ------------------------------------------------------------------------------------------------------- the request */
@@ -279,6 +280,9 @@ static struct vipd_args *document_args(struct cli *cli, const struct document_fi
     args_text(args, "name", file->name);
     if (has_option(cli, "prune")) {
         args_bool(args, "prune", true);
+    }
+    if (has_option(cli, "undo")) {
+        args_bool(args, "undo", true);
     }
     if (has_option(cli, "when-free")) {
         args_bool(args, "when_free", true);
@@ -458,7 +462,14 @@ int run_apply(struct cli *cli)
     if (has_option(cli, "when-free") && cli->options.timeout_ms == 0) {
         cli->options.timeout_ms = WHEN_FREE_MS;
     }
+    if (has_option(cli, "undo")) {
+        cli->options.wait = true;
+        cli->options.timeout_ms = cli->options.timeout_ms != 0 ? cli->options.timeout_ms : UNDO_WAIT_MS;
+    }
     if (older_leader_is_possible(cli)) {
+        if (has_option(cli, "undo")) { /* Such a leader would ignore the option. */
+            return complain(cli, ERROR_NEEDS_NEWER_FORMAT, "upgrade every node first, or use --wait", "--undo needs vipd 0.10 on every node");
+        }
         r = preview_at_older_leader(cli, &file, &revision);
         if (r != 0) {
             return r;
@@ -469,7 +480,8 @@ int run_apply(struct cli *cli)
         args_int(args, "if_rev", revision);
     }
     r = change(cli, "apply", args, &committed);
-    if (committed && has_option(cli, "state") && !cli->options.dry_run) {
+    bool may_be_undone = r != 0 && has_option(cli, "undo");
+    if (committed && !may_be_undone && has_option(cli, "state") && !cli->options.dry_run) {
         int done = state_apply(cli, text);
         if (r == 0 && done != 0) {
             r = done == VIPD_TIMEOUT ? VIPD_TIMEOUT : VIPD_FAILED; /* a refusal would say that nothing was changed */
@@ -478,13 +490,46 @@ int run_apply(struct cli *cli)
     return r;
 }
 
+/* Finds the revision that the last apply made, and the one that it replaced. Returns 0 or an exit code. */
+static int find_last_apply(struct cli *cli, uint64_t *ret_made, uint64_t *ret_replaced)
+{
+    AUTO_REPLY struct vipd_reply *reply = NULL;
+    const struct vipd_options user_options = cli->options;
+
+    cli->options = (struct vipd_options){ .timeout_ms = user_options.timeout_ms };
+    int err = cli_call(cli, "revisions", NULL, &reply);
+    cli->options = user_options;
+    if (err != 0) {
+        return err;
+    }
+    const struct vipd_value *last = vipd_get(vipd_reply_result(reply), "last_apply");
+    *ret_made = get_uint(last, "revision");
+    *ret_replaced = get_uint(last, "previous");
+    if (*ret_made == 0) {
+        return complain(cli, ERROR_REVISION_NOT_KEPT, "name one of the revisions that vipctl revisions lists", "the cluster has no record of an apply");
+    }
+    if (get_bool(last, "undone")) {
+        return complain(cli, ERROR_REVISION_CHANGED, "to go to another revision, name one that vipctl revisions lists", "the last apply has already been rolled back");
+    }
+    if (!get_bool(last, "is_current")) {
+        return complain(cli, ERROR_REVISION_CHANGED, FORMAT_TEMP("vipctl rollback %ju undoes the later changes too; add --dry-run to see them", *ret_replaced),
+                        "the configuration has been changed since the last apply");
+    }
+    return 0;
+}
+
 int run_rollback(struct cli *cli)
 {
     const char *if_rev = arguments_option(cli, "if-rev");
-    uint64_t revision, present = 0;
+    uint64_t revision = 0, present = 0;
     bool committed;
 
-    if (!arguments_number(cli->args[0], INT64_MAX, &revision)) {
+    if (cli->n_args == 0) {
+        int err = find_last_apply(cli, &present, &revision);
+        if (err != 0) {
+            return err;
+        }
+    } else if (!arguments_number(cli->args[0], INT64_MAX, &revision)) {
         return not_a_revision(cli, cli->args[0]);
     }
     if (if_rev != NULL && !arguments_number(if_rev, INT64_MAX, &present)) {
@@ -492,7 +537,7 @@ int run_rollback(struct cli *cli)
     }
     struct vipd_args *args = vipd_args_new();
     args_int(args, "revision", revision);
-    if (if_rev != NULL) {
+    if (if_rev != NULL || cli->n_args == 0) {
         args_int(args, "if_rev", present);
     }
     return change(cli, "rollback", args, &committed);

@@ -62,6 +62,8 @@ static const struct phrase EVENT_KINDS[] = {
     {"conflict-defended", "address defended"},
     {"conflict-yielded", "address yielded"},
     {"conflict-end", "conflict resolved"},
+    {"undo", "undo started"},
+    {"undo-failed", "undo failed"},
     {"node-add", "node added"},
     {"node-set", "node changed"},
     {"node-remove", "removal started"},

@@ -122,6 +122,7 @@ static const struct option_spec apply_options[] = {
     { "file", 'f', "FILE", "the YAML document; - reads standard input" },
     PRUNE,
     IF_REV,
+    { "undo", 0, NULL, "wait as --wait does, and have the cluster roll back by itself if something that was served no longer is" },
     { "when-free", 0, NULL, "if a node still has a VIP's address (for example, from keepalived), wait up to a minute, or --timeout, until it is removed; if another host has the address, take it once that host stops replying" },
     { "state", 0, NULL, "also restore the pins, drains and node roles that export --state wrote" },
     { 0 },
@@ -603,7 +604,7 @@ static const struct command table[] = {
         "has an interface for a VIP (exit code 3, unless you give --force), or if the cluster is not at the revision\n"
         "given by --if-rev (exit code 7). Without --prune, a setting that the document omits keeps its value, and a\n"
         "document that would delete an object is refused (exit code 3), even with --force.",
-        "  vipctl apply -f cluster.yaml --wait\n  vipctl apply -f cluster.yaml --prune\n  vipctl apply -f cluster.yaml --if-rev 1234\n"
+        "  vipctl apply -f cluster.yaml --undo\n  vipctl apply -f cluster.yaml --prune\n  vipctl apply -f cluster.yaml --if-rev 1234\n"
         "  vipctl apply -f cluster.yaml --dry-run\n",
         apply_options, 0, 1, true, run_apply,
     },
@@ -626,10 +627,11 @@ static const struct command table[] = {
         "  vipctl export > cluster.yaml\n  vipctl export --state > backup.yaml\n", export_options, 0, 0, false, run_export,
     },
     {
-        "rollback", "REV", DOCUMENT, "Restore an earlier cluster configuration",
+        "rollback", "[REV]", DOCUMENT, "Restore an earlier cluster configuration",
         "The cluster keeps the configurations that were replaced by the last 8 runs of apply; vipctl\n"
-        "revisions lists them. A rollback can itself be rolled back.",
-        "  vipctl rollback 1234 --dry-run\n  vipctl rollback 1234 --wait\n", rollback_options, 1, 1, true, run_rollback,
+        "revisions lists them. Without REV, the command undoes the last apply, unless the configuration\n"
+        "has been changed since (exit code 7). A rollback can itself be rolled back.",
+        "  vipctl rollback --wait\n  vipctl rollback 1234 --dry-run\n", rollback_options, 0, 1, true, run_rollback,
     },
     {
         "revisions", "", DOCUMENT, "List the revisions available for rollback", NULL, "  vipctl revisions\n", NULL, 0, 0,

@@ -12,6 +12,7 @@
 struct calls;
 
 #define CALL_GUEST UINT32_MAX /* the uid of a host that joins by an invitation: no user has it */
+#define CALL_CLUSTER (UINT32_MAX - 1) /* the uid of the leader's own rollback (undo.c) */
 #define CALL_AGAIN_MS 10u
 #define CALL_TIMEOUT_MS 10000u /* when the client does not say */
 #define CALL_READ_PATIENCE_MS 500u /* a reading request waits so long for a leader, or for a leader's majority */

@@ -118,11 +118,14 @@ static int make_command(struct call *call, const struct api_view *view, struct v
     call->note.effects = (struct api_effects){0};
     if (call->uid == CALL_GUEST) {
         TEXT_PRINT(author.who, "invitation on %.15s", call_origin(call));
-    } else {
+    } else if (call->uid != CALL_CLUSTER) {
         author = author_make_stored(call->uid, call_origin(call), call->request.sudo_user);
     }
     int result = api_command(view, &call->request, author.who, arena, ret, ret_reply);
     TEXT_COPY(ret->sudo_user, author.sudo_user);
+    if (call->uid == CALL_CLUSTER) {
+        ret->is_forced = false; /* Only a person can vouch for absent nodes (table/kind_change.h). */
+    }
     ret->at_ms = view->wall_ms;
     ret->format = view->table->format;
     return result;

@@ -21,6 +21,7 @@
 #include "daemon/control/call_node.h"
 #include "daemon/control/call_takeover.h"
 #include "daemon/control/invite.h"
+#include "daemon/control/undo.h"
 #include "daemon/timer.h"
 #include "io/control/access.h"
 
@@ -40,6 +41,7 @@ struct requests
     struct call_node *node;
     struct call_takeover *takeover;
     struct invites *invites;
+    struct undo *undo;
     struct control *control;
     struct access access;
     uint64_t next[2]; /* tokens of the calls to begin with, of others and of administrators: there was no time for them */
@@ -476,6 +478,7 @@ static void on_turn(void *ud)
 
 void requests_poll(struct requests *r)
 {
+    undo_poll(r->undo);
     if (calls_first(r->calls)) {
         timer_start(&r->timer, on_turn, NEXT_TURN);
     }
@@ -659,11 +662,13 @@ struct requests *requests_new(const struct context *context, const struct reques
                                                                           .arbiter = deps->arbiter});
     r->invites = invites_new(context, &(struct invites_deps){.credentials = deps->credentials, .members = deps->members, .keys = deps->keys,
                                                              .calls = r->calls});
+    r->undo = undo_new(context, deps->raft, deps->view, r->calls);
     return r;
 }
 
 void requests_free(struct requests *r)
 {
+    undo_free(r->undo);
     invites_free(r->invites);
     call_takeover_free(r->takeover);
     call_node_free(r->node);

@@ -99,6 +99,8 @@ static void apply_body(const struct apply *apply)
         return apply_serving(apply);
     case COMMAND_KINDS:
         return kind_change_apply_confirmation(apply);
+    case COMMAND_UNDO:
+        return last_apply_advance(apply);
     case COMMAND_OUTAGE:
         return apply_outage(apply);
     case COMMAND_CHECK_SET:

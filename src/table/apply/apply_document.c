@@ -374,7 +374,9 @@ static void apply_with_checks(const struct apply *apply)
         apply_remove_check(apply, check);
     }
     apply_groups_forget(apply);
+    uint64_t previous = table->revision;
     mark_change(apply);
+    last_apply_record(apply, previous);
 }
 
 void apply_document(const struct apply *apply)

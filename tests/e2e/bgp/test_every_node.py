@@ -11,7 +11,7 @@ import pytest
 import witness
 from backend_host import Host
 from bgp_fabric import AS, ROUTER, Fabric
-from cluster import CALM, HARNESS, TOP, UNSAFE, kernel, run, wait_until
+from cluster import CALM, HARNESS, TIMED_OUT, TOP, UNSAFE, kernel, run, wait_until
 from restarts import lengthen_leases
 from waits import eventually
 
@@ -235,7 +235,8 @@ def test_node_that_cannot_run_services_does_not_announce_the_vip():
 
         [effect] = fabric["a"].vipctl("vip", "set", "web", "--nodes", "b", "--dry-run")["services"]
         assert "b cannot run services" in effect["text"], effect
-        fabric["a"].vipctl("vip", "set", "web", "--nodes", "b", "--wait")
+        failure = fabric["a"].vipctl("vip", "set", "web", "--nodes", "b", "--wait", code=TIMED_OUT)
+        assert "cannot forward service echo" in failure["error"]
         said = " ".join(fabric["a"].vipctl_raw("explain", "vip", "web").stdout.split())
         assert "b cannot run services" in said and "All of them forward" not in said, said
 

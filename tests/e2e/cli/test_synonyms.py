@@ -30,7 +30,7 @@ FOREIGN_COMMANDS = [
     "vip disable web \u2014wait", "drian b", "drain b now", "drain", "node rmeove c", "node remove c --purge", "move web to b",
     "web move b", "failover web", "reboot b", "restart web", "why is web down", "can I drop web", "what if b dies", "do not delete web",
     "remove node c", "delete all", "settings timing=fast", "set timing fast", "rebalance now", "balance", "leader b", "make b leader",
-    "leader transfer b c", "rollback", "undo", "invite me", "token", "apply --validate", "apply -f FILE --validate",
+    "leader transfer b c", "undo", "invite me", "token", "apply --validate", "apply -f FILE --validate",
     "load FILE", "kubectl apply -f FILE", "kubectl delete -f FILE",
 ]  # fmt: skip
 

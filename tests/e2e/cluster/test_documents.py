@@ -418,7 +418,6 @@ COMMANDS = [
     (["diff", "--prune", "-f", "/dev/zero"], USAGE, ["larger than 8388608 bytes"]),
     (["diff", "--fiel", "c.yaml"], USAGE, ['"--file"']),
     (["export", "prod"], USAGE, ["unexpected argument"]),
-    (["rollback"], USAGE, ["needs REV"]),
     (["rollback", "yesterday"], USAGE, ["is not a revision"]),
     (["rollback", "999999999"], NOT_FOUND, ["is not kept", "vipctl revisions"]),
     (["aplpy", "-f", "c.yaml"], USAGE, ['"apply"', "vipctl apply --help"]),

@@ -136,7 +136,8 @@ def test_a_standby_that_reaches_no_backend_is_no_redundancy(tmp_path):
             a.vipctl(*undo)
             eventually(lambda: list_lost_services(a), [("a", "site")])
 
-        assert UNFIT_WARNING in a.vipctl_raw("node", "drain", "a", "--wait", "--timeout", f"{PATIENCE_S}s").stderr
+        assert UNFIT_WARNING in a.vipctl_raw("node", "drain", "a").stderr
+        a.vipctl("node", "drain", "a", "--wait")
         a.vipctl("node", "undrain", "a", "--wait")
         cluster.move("web", a)
         eventually(lambda: list_lost_services(a), [("a", "site")], every=0.3)

@@ -235,7 +235,8 @@ def test_service_change_warns_of_failing_backends_at_once(node):
     change = ["service", "set", "shop"]
     node.vipctl("service", "add", "shop", "--allow", "all", "--vip", "web", "--port", "80", "--to", "10.77.0.201,10.77.0.202", "--wait")
     assert node.vipctl_raw(*change, "--check-port", "8080", "--wait").stderr == ""
-    done = node.vipctl_raw(*change, "--check-port", "82", "--fall", "100", "--wait", "--timeout", "60s")
+    node.vipctl(*change, "--check-port", "82", "--fall", "100")  # With --wait, this would fail, because it breaks the service.
+    done = node.vipctl_raw(*change, "--fall", "99", "--wait", "--timeout", "60s")
     assert done.returncode == DONE and "backend 10.77.0.201:80: its last check failed: connection refused (2 of 2 " in done.stderr, done
 
     # vipctl waits only briefly for the warning about the missing program, because the change itself is

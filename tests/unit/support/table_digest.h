@@ -445,6 +445,11 @@ static uint64_t digest_head(uint64_t hash, const struct table *table)
     if (table->managed_index != 0) { /* since format 8 */
         hash = digest_number(hash, table->managed_index);
     }
+    if (table->last_apply.revision != 0) { /* since format 10 */
+        const struct last_apply *last = &table->last_apply;
+        hash = digest_text(digest_number(digest_number(digest_number(hash, last->revision), last->previous), last->state), last->why);
+        hash = digest_bytes(digest_bytes(hash, last->watched.vips, sizeof last->watched.vips), last->watched.services, sizeof last->watched.services);
+    }
     if (table->revised_ms != 0) { /* since format 8 */
         hash = digest_number(hash, (uint64_t)table->revised_ms);
     }

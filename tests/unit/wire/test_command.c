@@ -328,6 +328,9 @@ static struct command sample(enum command_type type)
     case COMMAND_PAIR:
         command.pair = (struct pair_command){.action = PAIR_RECORD_SPLIT_BRAIN, .terms = {.arbiter = "gateway", .gateway = {.family = 4, .bytes = {10, 0, 0, 1}}, .promise_ms = 515}};
         break;
+    case COMMAND_UNDO:
+        command.undo = (struct undo_command){UINT64_MAX, UNDO_FAILED, "web", "VIP web is not served"};
+        break;
     case COMMAND_KINDS:
         command.kinds = (struct kinds_command){.committed = UINT64_MAX, .observed = UINT64_MAX - 1};
         break;

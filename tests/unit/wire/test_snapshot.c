@@ -640,6 +640,9 @@ static void random_command(struct command *command, struct move *moves, struct v
     case COMMAND_PAIR:
         command->pair = (struct pair_command){.action = (enum pair_action)below(PAIR_RECORD_SPLIT_BRAIN + 1), .terms = {.arbiter = "etcd", .promise_ms = below(1000)}};
         break;
+    case COMMAND_UNDO:
+        command->undo = (struct undo_command){table.revision, (enum undo_state)below(UNDO_STATES_N), "web", "it is not served"};
+        break;
     case COMMAND_KINDS:
         command->kinds = (struct kinds_command){.committed = table.kinds.last_grant, .observed = below(2) ? table.kinds.last_revocation : below(100)};
         break;
