@@ -33,6 +33,6 @@
 
     - name: Apply the document
       ansible.builtin.command:
-        argv: "{{ ['vipctl', 'apply', '--wait'] + vipd_options }}"
+        argv: "{{ ['vipctl', 'apply', '--undo' if vipd_undo | bool else '--wait'] + vipd_options }}"
         stdin: "{{ vipd_text }}"
       when: not ansible_check_mode and (vipd_comparison.stdout | from_json).differs

@@ -8,6 +8,15 @@
 - name: Find the cluster
   ansible.builtin.import_tasks: find.yml
 
+# In a running cluster, the document may refer to objects that it does not define, and vipctl diff validates it.
+- name: Validate the document before a cluster is bootstrapped
+  ansible.builtin.command:
+    argv: [vipctl, validate, "-"]
+    stdin: "{{ lookup('ansible.builtin.template', vipd_document, convert_data=false) }}"
+  changed_when: false
+  run_once: true
+  when: vipd_contact == "" and vipd_document != ""
+
 - name: Bootstrap a cluster if no host has one
   ansible.builtin.include_tasks: bootstrap.yml
   when: vipd_contact == ""
