@@ -275,6 +275,7 @@ const char *vipd_version(void);
  *   takeover: peer (a node that is off), peers? (all of them) -> {changed, node, peer, peers?, last_event_ms?}
  *   takeover.report -> between nodes only: the end of the sender's log
  *   uptime.report -> between nodes only: when the sender has served its VIPs without a quorum
+ *   clients.report -> between nodes only: what the clients of the sender's VIPs get
  *   node.add: node, address, credential? -> the same
  *   node.set: node, name? (a new one), address?, role? (auto, voter, spare) -> the same
  *   node.remove: node -> the same
