@@ -292,6 +292,7 @@ const char *vipd_version(void);
  *   hook.own (own) -> the programs in this node's hooks-dir
  *   service.list, service.show: name -> {rows}; a row, as in docs/reference/json.md
  *   service.add, service.set, service.del, service.drain, service.undrain: name, and what vipctl service takes -> {changed}
+ *       A drain has `backend` and deadline_ms?. With the name "*", `backend` is a host.
  *   notify.list, notify.show: name -> {rows}; a row, as in docs/reference/json.md
  *   notify.add, notify.set, notify.del, notify.test: name, rename?, set: {mail | webhook | exec, severity?, vips?, groups?, nodes?}
  *       -> {changed, notification}; of a test event, too

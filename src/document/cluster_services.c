@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "document/cluster_read_private.h"
+#include "table/service_host.h"
+#include "table/service_pool.h"
 #include "table/service_text.h"
 
 /* ------------------------------------------------------------------ reading one service */
@@ -205,12 +207,25 @@ static int reject_service(struct cluster_reader *reader, const struct document_n
     return config_refuse(&reader->config, map, "service '%.63s': %s", map->key->text, outcome->detail);
 }
 
+/* Returns whether the service has an IPv6 VIP for which only its nodes can be the backends. */
+static bool needs_ipv6_nodes(const struct service *service, const struct service_vip *vips)
+{
+    bool has_ipv4_vip = false;
+    bool has_ipv6_vip = false;
+
+    FOR_FIRST(vip, vips, service->n_vips) {
+        has_ipv4_vip |= vip->addr.family == 4;
+        has_ipv6_vip |= vip->addr.family == 6;
+    }
+    return !has_ipv4_vip || (has_ipv6_vip && service_get_backends_of_family(service, 6) == 0);
+}
+
 /* Resolves the VIPs of one of the document's services, and validates the service by itself and for port
  * conflicts with the services before it. */
 int cluster_settle_service(struct cluster_reader *reader, struct wanted_object *wanted)
 {
     const struct wanted_object *first = reader->into->sections[OBJECT_SERVICE].objects;
-    struct service_vip vips[SERVICE_VIPS_MAX];
+    struct service_vip vips[SERVICE_VIPS_MAX] = {0};
     struct outcome outcome = {.code = OUTCOME_DONE};
 
     int err = resolve_service_vips(reader, wanted->at, &wanted->spec.service, vips);
@@ -221,6 +236,9 @@ int cluster_settle_service(struct cluster_reader *reader, struct wanted_object *
         if (vip->addr.family == 0) {
             return -EINVAL; /* The error in that VIP has been collected. */
         }
+    }
+    if (reader->offline_table != NULL && needs_ipv6_nodes(&wanted->spec.service, vips)) {
+        service_assume_ipv6_nodes(&wanted->spec.service);
     }
     if (!service_validate(&wanted->spec.service, vips, &outcome)) {
         return reject_service(reader, wanted->at, &outcome);

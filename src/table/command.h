@@ -444,8 +444,11 @@ struct command
         } service;
         struct
         {
-            char name[NAME_SIZE];
+            char name[NAME_SIZE]; /* "" stands for all backends of the host that `node` or `at` names. Since format 10. */
             struct endpoint at; /* as the service has it */
+            uint8_t node; /* a slot plus 1, or 0 */
+            bool has_deadline;
+            uint32_t deadline_ms;
             bool on;
             bool ends_bar; /* An undrain also makes a barred backend the owner of the role. Since format 10. */
         } service_drain;

@@ -26,6 +26,8 @@
  * - Beacons, and the page of a report about stateless VIPs (stateless.md).
  * - The bars on stale primaries (health-checks.md), in checks, backends, `COMMAND_ALARM` and `COMMAND_SERVICE_DRAIN`.
  *   Stored role checks get `all-failed: release`, and their services `all-failed: refuse`.
+ * - A backend can follow a node, and its drain can have a deadline (services.md). `COMMAND_SERVICE_DRAIN` can name a host.
+ * - A node reports the digests of its programs, and stores the key from `key rotate --new` (transport.md).
  * - A node reports its flapping interfaces (placement.md), and a move can have the cause `link-flapping`.
  * - A node reports the dead ports of VIPs (serving.md) and a lost gateway (stateless.md), and a VIP can move for either.
  * - The request `clients.report`, the trial of a move in heartbeats, and the refusal for unanswered clients (serving.md).
@@ -36,12 +38,15 @@
 #define BEACON_FORMAT 10 /* A holder sends no beacons, and a report about stateless VIPs has only one page. */
 #define DEAD_PORTS_FORMAT 10 /* Refused clients count only if a check confirms them. */
 #define FLAPPING_LINKS_FORMAT 10 /* No interface counts as flapping. */
+#define HOST_BACKENDS_FORMAT 10 /* No backend follows a node, and a drain has neither a deadline nor a whole host. */
 #define LOST_GATEWAY_FORMAT 10 /* A node does not report that its gateways have stopped replying. */
 #define PACED_PROBES_FORMAT 10 /* A leader does not allow for probes that wait for the ARP budget. */
+#define PROGRAM_DIGESTS_FORMAT 10 /* A node reports only the names of its programs. */
 #define RESULT_LIMITS_FORMAT 10 /* The limits of checks and tracked interfaces count what a change removes. */
 #define RETIRED_SETTINGS_FORMAT 10 /* The retired settings and the state of long leases are stored. */
 #define ROLE_BAR_FORMAT 10 /* No server is barred as a stale primary. */
 #define UNDO_FORMAT 10 /* The table has no record of the last applied document. */
+#define ROTATED_KEY_FORMAT 10 /* The cluster key is only in the key file. */
 
 /* ------------------------------------------------------------------ format 9 */
 

@@ -77,6 +77,11 @@ uint32_t service_get_backup_backends(const struct service *service)
 
 static uint32_t get_min_format_without_check(const struct service *service)
 {
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (backend->node != 0) {
+            return HOST_BACKENDS_FORMAT;
+        }
+    }
     if (service->mode == SERVICE_DNAT || !service_has_few_ports(service)) {
         return DNAT_FORMAT;
     }
@@ -292,7 +297,7 @@ uint32_t service_select_backends_keeping_flows(const struct service *service,
     uint32_t kept = 0;
 
     for (int i = 0; i < n_known; i++) {
-        if (backend_keeps_flows(service, health, i)) {
+        if (!has_bit(health->overdue, i) && backend_keeps_flows(service, health, i)) {
             kept |= 1u << i;
         }
     }

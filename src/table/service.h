@@ -56,6 +56,11 @@ struct backend
      * the same while the backend is in the service.
      */
     uint8_t place;
+    uint8_t node; /* the slot of the node whose address the backend follows, plus 1; or 0 */
+    /* Unless `deadline_index` is 0, the backend's flows end this long after a node has applied that log
+     * entry. */
+    uint32_t deadline_ms;
+    uint64_t deadline_index;
     uint64_t added; /* the index of the log entry that added the backend */
 };
 
@@ -104,6 +109,7 @@ struct service_health
      * those that lack a verdict after a restart, they are not known to have worked. */
     uint32_t unproven;
     uint32_t in_first_run; /* These are unproven, and the first run of their check has not ended. */
+    uint32_t overdue;      /* The deadline of their drain has passed. */
 };
 
 /*

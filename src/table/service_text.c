@@ -173,7 +173,7 @@ static bool parse_backend_weight(const char *text, uint64_t *ret)
     return *ret >= 1 && *ret <= BACKEND_WEIGHT_MAX;
 }
 
-/* Inserts the endpoint, the weight and the `backup` flag of `wanted` into the sorted list of backends. */
+/* Inserts the configured fields of `wanted` into the sorted list of backends. */
 static const char *add_backend_in_order(struct service *service, const struct backend *wanted)
 {
     unsigned index = 0;
@@ -195,13 +195,15 @@ static const char *add_backend_in_order(struct service *service, const struct ba
     backend->at = wanted->at;
     backend->weight = wanted->weight;
     backend->backup = wanted->backup;
+    backend->node = wanted->node;
     service->n_backends++;
     return NULL;
 }
 
-/* Adds a backend with an optional weight, such as "10.0.0.11:8443" or "10.0.0.11:8443=50". */
-static const char *add_weighted_backend(struct service *service, const char *text, uint64_t weight)
+const char *service_add_weighted_backend(struct service *service, const char *text, bool is_backup,
+                                         uint8_t node)
 {
+    uint64_t weight = is_backup ? WEIGHT_NOT_GIVEN : BACKEND_WEIGHT_DEFAULT;
     char host[ENDPOINT_TEXT_MAX + 1];
     size_t len = strcspn(text, "=");
     struct endpoint at;
@@ -210,18 +212,19 @@ static const char *add_weighted_backend(struct service *service, const char *tex
         return "is not a valid backend: expected ADDRESS or ADDRESS:PORT";
     }
     if (!service_parse_endpoint(host, &at)) {
-        return "is not a valid backend: expected ADDRESS or ADDRESS:PORT, like 10.0.0.11:8443 or "
+        return "is not a valid backend: expected ADDRESS[:PORT] or NODE[:PORT], like 10.0.0.11:8443 or "
                "[2001:db8::11]:8443; host names are not resolved";
     }
     if (text[len] == '=' && !parse_backend_weight(text + len + 1, &weight)) {
         return "needs a weight from 1 to 1000; to take it out of use, run vipctl service drain";
     }
-    return add_backend_in_order(service, &(struct backend){.at = at, .weight = (uint16_t)weight});
+    return add_backend_in_order(service,
+                                &(struct backend){.at = at, .weight = (uint16_t)weight, .node = node});
 }
 
 static const char *add_backend(struct service *service, const char *text)
 {
-    return add_weighted_backend(service, text, BACKEND_WEIGHT_DEFAULT);
+    return service_add_weighted_backend(service, text, false, 0);
 }
 
 static const char *add_backup_backend(struct service *backups, const char *text)
@@ -229,7 +232,7 @@ static const char *add_backup_backend(struct service *backups, const char *text)
     if (backups->n_backends == 0 && strcasecmp(text, "none") == 0) {
         return NULL;
     }
-    return add_weighted_backend(backups, text, WEIGHT_NOT_GIVEN);
+    return service_add_weighted_backend(backups, text, true, 0);
 }
 
 /* Removes the backups that are not in the bitmap `kept`, and marks the backends in `kept` as backups. */
@@ -264,6 +267,7 @@ const char *service_set_backup_backends(struct service *service, const struct se
             continue;
         }
         existing |= 1u << index;
+        service->backends[index].node = backups->backends[i].node;
         if (backups->backends[i].weight != WEIGHT_NOT_GIVEN) {
             service->backends[index].weight = backups->backends[i].weight;
         }

@@ -69,6 +69,11 @@ const char *service_add_ports(struct service *service, const char *text, const c
 const char *service_add_backends(struct service *service, bool backups, const char *text,
                                  const char **ret_invalid_item);
 
+/* Adds one backend, such as "10.0.0.11:8443" or "10.0.0.11:8443=50". `node` is as in struct backend. Returns
+ * what service_parse_attribute() does. */
+const char *service_add_weighted_backend(struct service *service, const char *text, bool is_backup,
+                                         uint8_t node);
+
 /* Adds comma-separated networks, in the same way as service_add_ports(). */
 const char *service_add_allowed_networks(struct service *service, const char *text,
                                          const char **ret_invalid_item);

@@ -226,7 +226,10 @@ static FIELDS(SERVICE_DRAIN,
     TEXT(command, service_drain.name),
     ENDPOINT(command, service_drain.at),
     BOOL(command, service_drain.on),
-    BOOL(command, service_drain.ends_bar, .since = ROLE_BAR_FORMAT));
+    BOOL(command, service_drain.ends_bar, .since = ROLE_BAR_FORMAT),
+    UINT_UPTO(command, service_drain.node, NODES_MAX, .since = HOST_BACKENDS_FORMAT),
+    BOOL(command, service_drain.has_deadline, .since = HOST_BACKENDS_FORMAT),
+    UINT(command, service_drain.deadline_ms, .since = HOST_BACKENDS_FORMAT));
 
 static FIELDS(NOTIFY_SET,
     UINT(command, notify.changed),

@@ -90,7 +90,10 @@ static FIELDS(BACKEND_FIELDS,
     BOOL(backend, is_resting, .since = 7),
     BOOL(backend, is_awaited, .since = 7),
     BOOL(backend, owns_role, .since = ROLE_BAR_FORMAT),
-    BOOL(backend, is_barred, .since = ROLE_BAR_FORMAT));
+    BOOL(backend, is_barred, .since = ROLE_BAR_FORMAT),
+    UINT_UPTO(backend, node, NODES_MAX, .since = HOST_BACKENDS_FORMAT),
+    UINT(backend, deadline_ms, .since = HOST_BACKENDS_FORMAT),
+    UINT(backend, deadline_index, .since = HOST_BACKENDS_FORMAT));
 
 static FIELDS(BACKENDS_FIELDS, LIST(service, backends, n_backends, BACKENDS_MAX, BACKEND_FIELDS));
 /* clang-format on */

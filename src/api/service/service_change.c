@@ -12,18 +12,45 @@
 #include "api/service/service_rows.h"
 #include "base/buffer.h"
 #include "table/role_bar.h"
+#include "table/service_host.h"
+#include "table/service_pool.h"
 #include "table/service_text.h"
+#include "table/upgrade.h"
 #include "wire/value.h"
 
 /* service_find_backend() returns this value if an address without a port matches several backends. */
 #define BACKEND_AMBIGUOUS (-2)
+#define DEADLINE_MAX_MS (7u * 24 * 3600 * 1000)
+
+/* Returns false after rejecting the request. */
+static bool require_host_backends_format(const struct api_call *call)
+{
+    char why[API_EXPLANATION_SIZE];
+
+    if (!format_lacks(call->table, HOST_BACKENDS_FORMAT, why)) {
+        return true;
+    }
+    api_reject(call, ERROR_NEEDS_NEWER_FORMAT, NULL, "%s",
+               why[0] != '\0' ? why : "the cluster has not switched to the newest data format yet");
+    return false;
+}
 
 /* Parses a backend like "10.0.0.11:8443=50", and adds it to `service`. Returns false after rejecting the
  * request. */
 static bool parse_backend(const struct api_call *call, struct service *service, const char *string)
 {
-    const char *error = service_parse_attribute(service, SERVICE_TO, string);
+    char name[NAME_SIZE];
+    const char *rest = service_split_node_name(string, name);
+    int node = rest != NULL ? table_node_by_name(call->table, name) : SLOT_NONE;
+    const char *error = NULL;
 
+    if (node == SLOT_NONE) {
+        error = service_parse_attribute(service, SERVICE_TO, string);
+    } else if (require_host_backends_format(call)) {
+        error = service_add_node_backend(service, false, call->table, node, rest);
+    } else {
+        return false;
+    }
     if (error != NULL) {
         api_reject(call, ERROR_INVALID_ARGUMENT, NULL, "add: '%.60s' %s", string, error);
         return false;
@@ -33,10 +60,10 @@ static bool parse_backend(const struct api_call *call, struct service *service, 
 
 /* Returns the index of the backend that `string` names, as "10.0.0.11" or "10.0.0.11:8443". Returns SLOT_NONE
  * or BACKEND_AMBIGUOUS if `string` names no single backend. `*ret_endpoint` receives the parsed string. */
-static int find_backend_by_string(const struct service *service, const char *string,
-                                  struct endpoint *ret_endpoint)
+static int find_backend_by_string(const struct api_call *call, const struct service *service,
+                                  const char *string, struct endpoint *ret_endpoint)
 {
-    if (!service_parse_endpoint(string, ret_endpoint)) {
+    if (!service_parse_backend(call->table, string, ret_endpoint)) {
         return SLOT_NONE;
     }
     return service_find_backend(service, ret_endpoint);
@@ -64,7 +91,7 @@ static void reject_unknown_backend(const struct api_call *call, const struct ser
 static bool remove_backend(const struct api_call *call, struct service *service, const char *string)
 {
     struct endpoint at;
-    int index = find_backend_by_string(service, string, &at);
+    int index = find_backend_by_string(call, service, string, &at);
 
     if (index < 0) {
         reject_unknown_backend(call, service, index, string);
@@ -81,7 +108,7 @@ static bool remove_backend(const struct api_call *call, struct service *service,
  * weight, unless `string` gives a new one. Returns false after rejecting the request. */
 static bool add_backend(const struct api_call *call, struct service *service, const char *string)
 {
-    char address[ENDPOINT_TEXT_MAX];
+    char address[NAME_SIZE + ENDPOINT_TEXT_MAX];
     size_t address_len = strcspn(string, "=");
     bool has_weight = string[address_len] == '=';
     struct endpoint at;
@@ -90,7 +117,7 @@ static bool add_backend(const struct api_call *call, struct service *service, co
     if (address_len < sizeof address) {
         memcpy(address, string, address_len);
         address[address_len] = '\0';
-        index = find_backend_by_string(service, address, &at);
+        index = find_backend_by_string(call, service, address, &at);
     }
     if (index == BACKEND_AMBIGUOUS) {
         reject_unknown_backend(call, service, index, address);
@@ -112,6 +139,9 @@ static bool add_backend(const struct api_call *call, struct service *service, co
     }
     if (has_weight) {
         service->backends[index].weight = parsed.backends[0].weight;
+    }
+    if (parsed.backends[0].node != 0) {
+        service->backends[index].node = parsed.backends[0].node;
     }
     return true;
 }
@@ -203,58 +233,40 @@ void api_warn_of_unbracketed_ports(const struct table *table, struct value_arena
     }
 }
 
-/*
- * Returns whether a backend other than `self`, in the same address family, accepts new connections. Backends
- * in the bit set `failing` do not count.
- */
-static bool has_other_active_backend(const struct service *service, int self, uint32_t failing)
-{
-    for (int i = 0; i < service->n_backends; i++) {
-        if (i != self && !service->backends[i].draining && !has_bit(failing, i) &&
-            service->backends[i].at.addr.family == service->backends[self].at.addr.family) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Checks that draining `backend` leaves another backend for new connections. --force skips the check. Returns
- * false after rejecting the request. */
-static bool validate_backend_drain(const struct api_call *call, int slot, int backend, const char *string)
+/* Checks that a drain of the backends in `drained` leaves others for new connections. Returns false after
+ * rejecting the request. */
+static bool validate_drain(const struct api_call *call, int slot, uint32_t drained)
 {
     const struct service *service = &call->table->services[slot];
     uint32_t failing = api_get_service_health(service, api_get_primary_service_report(call, slot)).failing |
                        role_bar_get_barred_backends(service);
-    bool is_last = !has_other_active_backend(service, backend, 0);
-    bool is_last_healthy = !has_bit(failing, backend) && !has_other_active_backend(service, backend, failing);
+    uint32_t active = service_get_non_draining_backends(service);
 
-    if (service->backends[backend].draining || call->request->force) {
-        return true;
+    FOR_BITS(i, drained & active) {
+        const struct endpoint *at = &service->backends[i].at;
+        uint32_t left = active & ~drained & service_get_backends_of_family(service, at->addr.family);
+
+        if (left == 0) {
+            api_reject(call, ERROR_LAST_BACKEND, "use --force to do it anyway",
+                       "%s is the last backend that accepts new connections of service %s: without it, they "
+                       "would fail",
+                       SERVICE_ENDPOINT_TEXT(at), service->name);
+            return false;
+        }
+        if (!has_bit(failing, i) && (left & ~failing) == 0) {
+            api_reject(call, ERROR_LAST_BACKEND, "use --force to do it anyway",
+                       "%s is the last backend that is not failing its check: new connections of service %s "
+                       "would go to failing backends",
+                       SERVICE_ENDPOINT_TEXT(at), service->name);
+            return false;
+        }
     }
-
-    if (is_last) {
-        api_reject(
-            call, ERROR_LAST_BACKEND, "use --force to do it anyway",
-            "%s is the last backend that accepts new connections: without it, new connections would fail",
-            string);
-        return false;
-    }
-
-    if (is_last_healthy) {
-        api_reject(call, ERROR_LAST_BACKEND, "use --force to do it anyway",
-                   "%s is the last backend that is not failing its check: new connections would go to "
-                   "failing backends",
-                   string);
-        return false;
-    }
-
     return true;
 }
 
-bool api_set_backend_draining(const struct api_call *call, struct command *command)
+/* Stores the request's service and backend in `command`. Returns false after rejecting the request. */
+static bool name_backend(const struct api_call *call, const char *string, struct command *command)
 {
-    bool on = streq(call->request->op, "service.drain");
-    const char *string = api_get_string_arg(call, "backend");
     int slot = api_resolve_service(call, api_get_string_arg(call, "name"));
     struct endpoint at;
 
@@ -262,32 +274,90 @@ bool api_set_backend_draining(const struct api_call *call, struct command *comma
         return false;
     }
     const struct service *service = &call->table->services[slot];
-    int backend = SLOT_NONE;
-    if (string != NULL) {
-        backend = find_backend_by_string(service, string, &at);
-    }
+    int backend = find_backend_by_string(call, service, string, &at);
     if (backend < 0) {
-        reject_unknown_backend(call, service, backend, string != NULL ? string : "");
+        reject_unknown_backend(call, service, backend, string);
         return false;
     }
-    if (on && !validate_backend_drain(call, slot, backend, string)) {
-        return false;
-    }
-    command->type = COMMAND_SERVICE_DRAIN;
     memcpy(command->service_drain.name, service->name, sizeof command->service_drain.name);
     command->service_drain.at = service->backends[backend].at;
-    command->service_drain.on = on;
-    command->service_drain.ends_bar = !on && call->request->force && service->backends[backend].is_barred;
+    command->service_drain.ends_bar =
+        !command->service_drain.on && call->request->force && service->backends[backend].is_barred;
     return true;
+}
+
+/* Stores the request's host in `command`. Returns false after rejecting the request. */
+static bool name_host(const struct api_call *call, const char *string, struct command *command)
+{
+    const struct table *table = call->table;
+    struct backend_host host;
+
+    if (!service_parse_host(table, string, &host)) {
+        api_reject(call, ERROR_NOT_FOUND, "vipctl node list shows the nodes",
+                   "\"%.80s\" is neither a node nor an address without a port", string);
+        return false;
+    }
+    command->service_drain.node = host.node;
+    command->service_drain.at.addr = host.node != 0 ? table->nodes[host.node - 1].at.addr : host.addr;
+    FOR_FIRST(service, table->services, table->services_end) {
+        if (service_find_backends_of_host(table, service, &host) != 0) {
+            return require_host_backends_format(call);
+        }
+    }
+    api_reject(call, ERROR_NOT_FOUND, "vipctl service list shows the services",
+               "no service has a backend on %.80s", string);
+    return false;
+}
+
+/* Stores the request's deadline, if it has one, in `command`. Returns false after rejecting the request. */
+static bool set_deadline(const struct api_call *call, struct command *command)
+{
+    const struct value *deadline = api_get_arg(call, "deadline_ms");
+    uint64_t deadline_ms = value_as_uint(deadline, UINT64_MAX);
+
+    if (deadline == NULL) {
+        return true;
+    }
+    if (deadline_ms > DEADLINE_MAX_MS) {
+        api_reject(call, ERROR_INVALID_ARGUMENT, NULL, "the deadline must be a duration of at most 7 days");
+        return false;
+    }
+    command->service_drain.has_deadline = true;
+    command->service_drain.deadline_ms = (uint32_t)deadline_ms;
+    return require_host_backends_format(call);
+}
+
+bool api_set_backend_draining(const struct api_call *call, struct command *command)
+{
+    const char *string = value_get_string(call->request->args, "backend", "");
+    bool is_for_host = streq(value_get_string(call->request->args, "name", ""), SERVICE_NAME_ALL);
+
+    command->type = COMMAND_SERVICE_DRAIN;
+    command->service_drain.on = streq(call->request->op, "service.drain");
+    if (!(is_for_host ? name_host : name_backend)(call, string, command)) {
+        return false;
+    }
+    if (!command->service_drain.on) {
+        return true;
+    }
+    for (int slot = 0; slot < call->table->services_end && !call->request->force; slot++) {
+        uint32_t drained = service_find_backends_to_drain(call->table, &call->table->services[slot], command);
+
+        if (drained != 0 && !validate_drain(call, slot, drained)) {
+            return false;
+        }
+    }
+    return set_deadline(call, command);
 }
 
 bool api_is_backend_drained_as_wanted(const struct table *table, const struct command *command)
 {
-    const struct service *service = object_find(table, OBJECT_SERVICE, command->service_drain.name);
-
-    if (service == NULL || command->service_drain.ends_bar) {
-        return false;
+    FOR_FIRST(service, table->services, table->services_end) {
+        FOR_BITS(i, service_find_backends_to_drain(table, service, command)) {
+            if (!service_is_drained_as_wanted(&service->backends[i], command)) {
+                return false;
+            }
+        }
     }
-    int backend = service_find_backend(service, &command->service_drain.at);
-    return backend >= 0 && service->backends[backend].draining == command->service_drain.on;
+    return true;
 }

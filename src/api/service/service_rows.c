@@ -18,6 +18,7 @@
 #include "table/attribute/type.h"
 #include "table/service_pool.h"
 #include "table/service_ports.h"
+#include "table/service_host.h"
 #include "table/service_text.h"
 #include "wire/value.h"
 
@@ -282,6 +283,9 @@ static struct value *make_backend_row(const struct api_call *call, int slot, int
     struct value *row = value_row(call->arena, "address %s, port %u, weight %u, backup %d?, state %s",
                                   ADDR_TEXT(&backend->at.addr), service_get_backend_port(service, backend),
                                   backend->weight, backend->backup, state);
+    if (backend->node != 0) {
+        value_put_string(call->arena, row, "node", call->table->nodes[backend->node - 1].name);
+    }
     if (report != NULL && !backend->draining && verdict != API_BACKEND_UNCHECKED && report->since_ms > 0) {
         value_fill(call->arena, row, "since_ms %jd", report->since_ms);
     }
@@ -415,7 +419,8 @@ struct value *api_make_service_row(const struct api_call *call, int slot)
 }
 
 /* Returns the open connections of a drained backend, summed over the owners of the service's VIPs. Returns -1
- * if an owner has not counted them since the change at log index `index`. */
+ * if an owner has not counted them since the change at log index `index`, which may concern only other
+ * services. */
 static int64_t count_drained_backend_connections(const struct api_call *call, int slot, int backend,
                                                  uint64_t index)
 {
@@ -427,7 +432,7 @@ static int64_t count_drained_backend_connections(const struct api_call *call, in
         const struct api_backend_report *backend_report =
             api_find_backend_report(report, &service->backends[backend].at);
 
-        if (report == NULL || backend_report == NULL || report->changed < index) {
+        if (report == NULL || backend_report == NULL || report->changed < MIN(index, service->changed)) {
             return -1;
         }
         open += backend_report->open;
@@ -576,22 +581,14 @@ bool api_are_changed_services_set_up(const struct api_view *view, uint64_t index
     return true;
 }
 
-bool api_is_service_change_in_effect(const struct api_view *view, const struct value *args, char *why,
-                                     size_t size)
+/* `backend` is negative if the change concerns the whole service. */
+static bool is_change_in_effect(const struct api_view *view, const struct value *args, int slot, int backend,
+                                char *why, size_t size)
 {
     const struct api_call call = API_INTERNAL_CALL(view, NULL);
     const char *until = value_get_string(args, "until", "");
-    int slot = table_service_by_name(view->table, value_get_string(args, "service", ""));
-    int backend = SLOT_NONE;
-    struct endpoint at;
-
-    if (slot == SLOT_NONE) {
-        return true;
-    }
     const struct service *service = &view->table->services[slot];
-    if (service_parse_endpoint(value_get_string(args, "backend", ""), &at)) {
-        backend = service_find_backend(service, &at);
-    }
+
     if (backend >= 0 && streq(until, "service.drain")) {
         return is_backend_drain_finished(&call, slot, backend, value_get_uint(args, "index", 0), why, size);
     }
@@ -615,4 +612,44 @@ bool api_is_service_change_in_effect(const struct api_view *view, const struct v
         return false;
     }
     return backend >= 0 || streq(until, "service.check") || is_service_set_up(&call, slot, why, size);
+}
+
+static bool is_change_of_host_in_effect(const struct api_view *view, const struct value *args,
+                                        const struct backend_host *host, char *why, size_t size)
+{
+    char reason[API_EXPLANATION_SIZE];
+
+    for (int slot = 0; slot < view->table->services_end; slot++) {
+        const struct service *service = &view->table->services[slot];
+
+        FOR_BITS(backend, service_find_backends_of_host(view->table, service, host)) {
+            if (!is_change_in_effect(view, args, slot, backend, reason, sizeof reason)) {
+                text_format(why, size, "service %s: %s", service->name, reason);
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+bool api_is_service_change_in_effect(const struct api_view *view, const struct value *args, char *why,
+                                     size_t size)
+{
+    const char *name = value_get_string(args, "service", "");
+    const char *named_backend = value_get_string(args, "backend", "");
+    int slot = table_service_by_name(view->table, name);
+    int backend = SLOT_NONE;
+    struct backend_host host;
+    struct endpoint at;
+
+    if (streq(name, SERVICE_NAME_ALL) && service_parse_host(view->table, named_backend, &host)) {
+        return is_change_of_host_in_effect(view, args, &host, why, size);
+    }
+    if (slot == SLOT_NONE) {
+        return true;
+    }
+    if (service_parse_backend(view->table, named_backend, &at)) {
+        backend = service_find_backend(&view->table->services[slot], &at);
+    }
+    return is_change_in_effect(view, args, slot, backend, why, size);
 }

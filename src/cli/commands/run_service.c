@@ -51,9 +51,47 @@ int run_service_del(struct cli *cli)
     return cli_delete(cli, "service.del", "service", "service.show");
 }
 
-static struct vipd_args *build_drain_args(struct cli *cli)
+/* What `service drain` or `service undrain` is to do. */
+struct drain
 {
-    return args_texts("name", cli->args[0], "backend", cli->args[1], NULL);
+    const char *service; /* "*" for all services */
+    const char *backend;
+    bool has_deadline;
+    uint64_t deadline_ms;
+};
+
+/* Returns 0 or an exit code. */
+static int read_drain(struct cli *cli, struct drain *ret)
+{
+    const char *deadline = arguments_option(cli, "deadline");
+    bool is_for_host = has_option(cli, "all");
+
+    *ret = (struct drain){.service = is_for_host ? "*" : cli->args[0],
+                          .backend = cli->args[cli->n_args - 1],
+                          .has_deadline = deadline != NULL};
+    if (cli->n_args != (is_for_host ? 1 : 2)) {
+        return complain(cli, ERROR_INVALID_ARGUMENT, NULL, "vipctl %s needs SERVICE BACKEND, or --all HOST",
+                        cli->command->words);
+    }
+    if (deadline != NULL && !arguments_duration(deadline, UINT32_MAX, &ret->deadline_ms)) {
+        return complain(cli, ERROR_INVALID_ARGUMENT, NULL,
+                        "--deadline needs a duration like 30s or 10m, not \"%s\"", deadline);
+    }
+    if ((is_for_host || deadline != NULL) && older_leader_is_possible(cli)) {
+        return complain(cli, ERROR_NEEDS_NEWER_FORMAT, "upgrade every node first",
+                        "--all and --deadline need vipd 0.10 on every node");
+    }
+    return 0;
+}
+
+static struct vipd_args *build_drain_args(const struct drain *drain)
+{
+    struct vipd_args *args = args_texts("name", drain->service, "backend", drain->backend, NULL);
+
+    if (drain->has_deadline) {
+        args_int(args, "deadline_ms", drain->deadline_ms);
+    }
+    return args;
 }
 
 /* Builds the arguments of a "wait" request for the change that was committed at log index `index`. */
@@ -70,15 +108,16 @@ struct vipd_args *service_build_wait_args(const char *service, const char *backe
  * Polls until a drained backend has no connections, and prints the number of connections whenever it
  * changes. Returns 0 or an exit code.
  */
-static int poll_until_backend_is_idle(struct cli *cli, uint64_t index, uint64_t deadline_ms, bool is_sticky)
+static int poll_until_backend_is_idle(struct cli *cli, const struct drain *drain, uint64_t index,
+                                      uint64_t deadline_ms, bool is_sticky)
 {
-    const char *backend = cli->args[1];
+    const char *backend = drain->backend;
     char last_status[TEXT_SIZE] = "";
 
     while (now_ms() < deadline_ms) {
         AUTO_REPLY struct vipd_reply *reply = NULL;
         int err = cli_call(cli, "wait",
-                           service_build_wait_args(cli->args[0], backend, "service.drain", index), &reply);
+                           service_build_wait_args(drain->service, backend, "service.drain", index), &reply);
         if (err != 0) {
             return err;
         }
@@ -96,43 +135,37 @@ static int poll_until_backend_is_idle(struct cli *cli, uint64_t index, uint64_t 
                     last_status[0] != '\0' ? last_status : "no answer in time");
 }
 
-static int wait_for_backend_drain(struct cli *cli, uint64_t index, bool is_sticky)
+static int wait_for_backend_drain(struct cli *cli, const struct drain *drain, uint64_t index, bool is_sticky)
 {
     const struct vipd_options user_options = cli->options;
-    uint64_t deadline_ms =
-        now_ms() + (user_options.timeout_ms > 0 ? user_options.timeout_ms : DRAIN_TIMEOUT_MS);
+    uint64_t deadline_ms = now_ms() + (user_options.timeout_ms > 0 ? user_options.timeout_ms
+                                                                   : drain->deadline_ms + DRAIN_TIMEOUT_MS);
 
     cli->options = (struct vipd_options){.timeout_ms = WAIT_REQUEST_TIMEOUT_MS};
-    int err = poll_until_backend_is_idle(cli, index, deadline_ms, is_sticky);
+    int err = poll_until_backend_is_idle(cli, drain, index, deadline_ms, is_sticky);
     cli->options = user_options;
     return err;
 }
 
-/*
- * Returns whether the service still has a backend that is not draining and has the same address family as
- * `drained_backend`. Also returns true if the daemon's reply did not include the service.
- */
-static bool has_active_backend_in_family(const struct vipd_value *service, const char *drained_backend)
+/* Returns whether all of the service's backends of one address family are draining. */
+static bool has_drained_family(const struct vipd_value *service)
 {
-    /* "ADDRESS:PORT" has one colon with IPv4, and several with IPv6. */
-    bool drained_is_ipv6 = strchr(drained_backend, ':') != strrchr(drained_backend, ':');
+    bool has_draining[2] = {false};
+    bool has_active[2] = {false};
 
-    if (service == NULL) {
-        return true;
-    }
     FOR_EACH(backend, vipd_get(service, "backends")) {
         bool is_ipv6 = strchr(get_text(backend, "address"), ':') != NULL;
-        if (is_ipv6 == drained_is_ipv6 && !has_text(backend, "state", "draining")) {
-            return true;
-        }
+        bool is_draining = has_text(backend, "state", "draining");
+
+        has_draining[is_ipv6] |= is_draining;
+        has_active[is_ipv6] |= !is_draining;
     }
-    return false;
+    return (has_draining[0] && !has_active[0]) || (has_draining[1] && !has_active[1]);
 }
 
-static const char *describe_drain_result(const struct vipd_value *service, const char *backend,
-                                         bool has_waited)
+static const char *describe_drain_result(const struct vipd_value *service, bool has_waited)
 {
-    if (!has_active_backend_in_family(service, backend)) {
+    if (has_drained_family(service)) {
         return "drained: new connections get no reply, because no other backend is in use";
     }
     if (has_waited) {
@@ -148,19 +181,24 @@ static const char *describe_drain_result(const struct vipd_value *service, const
 int run_service_drain(struct cli *cli)
 {
     const struct vipd_options user_options = cli->options;
-    const char *backend = cli->args[1];
     AUTO_REPLY struct vipd_reply *reply = NULL;
+    struct drain drain;
 
+    int err = read_drain(cli, &drain);
+    if (err != 0) {
+        return err;
+    }
     /* The client library would wait silently; wait_for_backend_drain() prints the progress instead. */
     cli->options.wait = false;
-    int err = cli_call(cli, "service.drain", build_drain_args(cli), &reply);
+    err = cli_call(cli, "service.drain", build_drain_args(&drain), &reply);
     cli->options = user_options;
     if (err != 0) {
         return err;
     }
     const struct vipd_value *service = vipd_get(vipd_reply_result(reply), "service");
     if (user_options.wait && !user_options.dry_run) {
-        err = wait_for_backend_drain(cli, vipd_reply_index(reply), has_text(service, "sticky", "client"));
+        err = wait_for_backend_drain(cli, &drain, vipd_reply_index(reply),
+                                     has_text(service, "sticky", "client"));
         if (err != 0) {
             return err;
         }
@@ -168,14 +206,20 @@ int run_service_drain(struct cli *cli)
     if (is_json(cli)) {
         print_answer(cli, reply);
     } else {
-        cli_changed(cli, reply, backend, describe_drain_result(service, backend, user_options.wait));
+        cli_changed(cli, reply, drain.backend, describe_drain_result(service, user_options.wait));
     }
     return 0;
 }
 
 int run_service_undrain(struct cli *cli)
 {
-    return cli_change(cli, "service.undrain", build_drain_args(cli), cli->args[1],
+    struct drain drain;
+
+    int err = read_drain(cli, &drain);
+    if (err != 0) {
+        return err;
+    }
+    return cli_change(cli, "service.undrain", build_drain_args(&drain), drain.backend,
                       cli->options.wait ? "takes new connections again"
                                         : "takes new connections again as soon as it passes its check");
 }
@@ -369,10 +413,11 @@ static void print_service_details(struct cli *cli, const struct vipd_value *row)
         say(cli, "%s\n", COLOURED(warning, COLOUR_BAD));
     }
     say(cli, "As seen from %s:\n\n", get_text_or(row, "node", "this node"));
-    table_show(cli,
-               "BACKEND:address >WEIGHT:weight STATE:state SINCE:since_ms >CONNECTIONS:connections "
-               ">NEW/S:new_per_second WHY:why",
-               backends, format_backend_cell);
+    table_show(
+        cli,
+        "BACKEND:address ?NODE:node >WEIGHT:weight STATE:state SINCE:since_ms >CONNECTIONS:connections "
+        ">NEW/S:new_per_second WHY:why",
+        backends, format_backend_cell);
     if (vipd_first(removed_backends) != NULL) {
         say(cli, "\n");
     }

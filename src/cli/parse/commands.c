@@ -105,6 +105,19 @@ static const struct option_spec events_options[] = {
 
 #define PRUNE { "prune", 0, NULL, "delete the objects, and reset the settings, that a section of the document omits" }
 
+#define ALL_SERVICES { "all", 0, NULL, "omit SERVICE, and act on all backends of one host: an address, or the name of a node" }
+
+static const struct option_spec service_drain_options[] = {
+    ALL_SERVICES,
+    { "deadline", 0, "TIME", "reset the connections that are left after this time" },
+    { 0 },
+};
+
+static const struct option_spec service_undrain_options[] = {
+    ALL_SERVICES,
+    { 0 },
+};
+
 static const struct option_spec validate_options[] = {
     { "file", 'f', "FILE", "the YAML document; - reads standard input" },
     { 0 },
@@ -490,14 +503,16 @@ static const struct command table[] = {
         "With --wait, the command prints how many remain, and returns when all\n"
         "have closed. It is refused (exit code 3) for the last backend that accepts connections, unless you\n"
         "give --force.",
-        "  vipctl service drain web 10.0.0.11 --wait --timeout 10m\n", NULL, 2, 2, true, run_service_drain,
+        "  vipctl service drain web 10.0.0.11 --wait --timeout 10m\n  vipctl service drain --all 10.0.0.11 --deadline 5m --wait\n",
+        service_drain_options, 1, 2, true, run_service_drain,
     },
     {
         "service undrain", "SERVICE BACKEND", SERVICES, "Send new connections to a backend again",
         "The backend gets new connections as soon as it passes a health check that started after this\n"
         "command. With --wait, the command returns only then. With --force, a backend that is barred as a\n"
         "stale primary gets the role, and all clients (see docs/recipes/databases.md).",
-        "  vipctl service undrain web 10.0.0.11 --wait --timeout 2m\n", NULL, 2, 2, true, run_service_undrain,
+        "  vipctl service undrain web 10.0.0.11 --wait --timeout 2m\n  vipctl service undrain --all 10.0.0.11 --wait\n",
+        service_undrain_options, 1, 2, true, run_service_undrain,
     },
     {
         "check add", "NAME", CHECKS, "Add a health check",

@@ -43,6 +43,9 @@ struct checked_backend
     bool probes_own_address;
     bool lacks_vip; /* `vip_probe` has found that the backend lacks the VIP. */
 
+    uint64_t deadline_index; /* as in struct backend */
+    uint64_t overdue_ms;     /* the time at which that deadline passes, by this node's clock */
+
     uint64_t counted_ms;
     uint64_t window_start_ms;
     /*
@@ -440,6 +443,10 @@ static void update_backend(struct checked_backend *backend, const struct service
     }
     backend->takes_no_connections = takes_no_connections;
     backend->is_removed = is_removed;
+    if (backend->deadline_index != service->backends[position].deadline_index) {
+        backend->deadline_index = service->backends[position].deadline_index;
+        backend->overdue_ms = daemon_now_ms() + service->backends[position].deadline_ms;
+    }
     if (backend->is_resting || service->backends[position].is_resting) {
         /* A maintenance counts only runs that begin after its command, whose end changes the service. */
         backend->is_resting = service->backends[position].is_resting;
@@ -853,6 +860,10 @@ struct service_health backends_get_service_health(const struct backends *backend
         const struct checked_backend *backend = find_backend(checked, &in_table->backends[i].at);
         if (!backend) {
             continue;
+        }
+        if (backend->deadline_index != 0 && backend->deadline_index == in_table->backends[i].deadline_index &&
+            daemon_now_ms() >= backend->overdue_ms) {
+            health.overdue |= UINT32_C(1) << i;
         }
         if (backend->status.silence.is_silent) {
             health.silent |= UINT32_C(1) << i;

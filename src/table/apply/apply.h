@@ -157,6 +157,10 @@ void apply_health(const struct apply *apply);
 
 /* apply_service.c */
 void apply_service_drain(const struct apply *apply);
+/* Gives the backends that follow the node its new address. Returns false, with the outcome set and nothing changed, if a service cannot use it. */
+bool apply_move_backends_of_node(const struct apply *apply, int node, const struct addr *addr);
+/* Lets the backends that follow the node, which is being deleted, keep its last address. */
+void apply_detach_backends_from_node(const struct apply *apply, int node);
 void apply_alarm(const struct apply *apply);
 /* Whether no service needs the VIP, which is to be deleted. */
 bool apply_validate_vip_has_no_service(const struct apply *apply, int vip);

@@ -231,6 +231,9 @@ void apply_node_set(const struct apply *apply)
     if (apply->table->format >= NODE_RENAMING_FORMAT && command_node_is_so(node, command)) {
         return;
     }
+    if (moves && !apply_move_backends_of_node(apply, slot, &command->node_set.at.addr)) {
+        return;
+    }
     if (moves) {
         node->at = command->node_set.at;
     }
@@ -374,6 +377,7 @@ void apply_node_delete(const struct apply *apply)
         kind_change_record_unaware_removal(table, node->name);
     }
     former_record_lists(table, slot);
+    apply_detach_backends_from_node(apply, slot);
     apply_forget_node(apply, slot);
     apply_add_history_event(apply, HISTORY_NODE_GONE, REASON_DRAIN, SLOT_NONE, slot, node->name);
     memcpy(name, node->name, sizeof name);

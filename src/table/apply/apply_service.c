@@ -4,12 +4,14 @@
  * or the other backends change. */
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "table/apply/apply.h"
 #include "table/attribute/type.h"
 #include "table/detail.h"
 #include "table/role_bar.h"
+#include "table/service_host.h"
 #include "table/service_judge.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
@@ -46,6 +48,18 @@ bool apply_validate_service(const struct apply *apply, const void *spec)
     }
     if (!service_validate(service, vips, apply->outcome)) {
         return false;
+    }
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        if (backend->node == 0) {
+            continue;
+        }
+        const struct node *node = &apply->table->nodes[backend->node - 1];
+
+        /* A node has no address while a document is validated without a cluster. */
+        if (!node->used || (node->at.addr.family != 0 && !addr_equal(&node->at.addr, &backend->at.addr))) {
+            return refuse(apply, OUTCOME_STALE, "a node of service %s was changed in the meantime",
+                          service->name);
+        }
     }
     if (service_get_min_data_format(service) > apply->table->format) {
         return refuse(apply, OUTCOME_INVALID, "service %s needs data format %u: upgrade every node first",
@@ -162,6 +176,8 @@ static void inherit_backend_state(const struct apply *apply, const struct servic
 {
     FOR_FIRST(backend, service->backends, service->n_backends) {
         backend->draining = false;
+        backend->deadline_ms = 0;
+        backend->deadline_index = 0;
         backend->has_failed = false;
         backend->is_resting = false;
         backend->is_awaited = false;
@@ -171,6 +187,8 @@ static void inherit_backend_state(const struct apply *apply, const struct servic
         const struct backend *before = find_backend(old, old->n_backends, &backend->at);
         if (before != NULL) {
             backend->draining = before->draining;
+            backend->deadline_ms = before->deadline_ms;
+            backend->deadline_index = before->deadline_index;
             backend->has_failed = before->has_failed;
             backend->is_resting = before->is_resting;
             backend->is_awaited = before->is_awaited;
@@ -195,6 +213,7 @@ static void append_removed_backends(const struct service *old, struct service *s
         if (find_backend(service, service->n_backends, &old->backends[i].at) == NULL) {
             service->backends[n] = old->backends[i];
             service->backends[n].weight = 0;
+            service->backends[n].node = 0;
             service->backends[n].draining = true;
             service->backends[n].is_resting = false;
             service->backends[n].is_awaited = false;
@@ -279,48 +298,112 @@ void apply_remove_service(const struct apply *apply, int slot)
     record_service_change(apply, HISTORY_SERVICE_DELETE, name);
 }
 
-/*
- * Returns the service's configured backend with this endpoint, or NULL. If there are several, returns the
- * last one.
- */
-static struct backend *find_backend_to_drain(struct service *service, const struct endpoint *endpoint)
+/* ------------------------------------------------------------------ backends that follow a node */
+
+static int compare_backends(const void *a, const void *b)
 {
-    struct backend *found = NULL;
+    return service_compare_endpoints(&((const struct backend *)a)->at, &((const struct backend *)b)->at);
+}
+
+/* Gives the backends that follow `node` the address `addr`. Returns whether the service has any. */
+static bool move_backends(const struct apply *apply, struct service *service, int node,
+                          const struct addr *addr)
+{
+    const struct service old = *service;
+    bool has_moved = false;
 
     FOR_FIRST(backend, service->backends, service->n_backends) {
-        if (endpoint_equal(&backend->at, endpoint)) {
-            found = backend;
+        if (backend->node == node + 1 && !addr_equal(&backend->at.addr, addr)) {
+            backend->at.addr = *addr;
+            backend->added = apply->index;
+            has_moved = true;
         }
     }
-    return found;
+    if (has_moved) {
+        qsort(service->backends, service->n_backends, sizeof service->backends[0], compare_backends);
+        append_removed_backends(&old, service);
+        service->changed = apply->index;
+    }
+    return has_moved;
+}
+
+bool apply_move_backends_of_node(const struct apply *apply, int node, const struct addr *addr)
+{
+    struct table *table = apply->table;
+
+    FOR_FIRST(service, table->services, table->services_end) {
+        struct service moved = *service;
+        struct service_vip vips[SERVICE_VIPS_MAX];
+        struct outcome ignored = {0};
+
+        if (move_backends(apply, &moved, node, addr) &&
+            (addr->family != table->nodes[node].at.addr.family ||
+             !look_up_service_vips(apply, &moved, vips) || !service_validate(&moved, vips, &ignored))) {
+            return refuse(
+                apply, OUTCOME_CONFLICT,
+                "node %s is a backend of service %s, which cannot use %s for it: change that service first",
+                table->nodes[node].name, service->name, ADDR_TEXT(addr));
+        }
+    }
+    FOR_FIRST(service, table->services, table->services_end) {
+        if (move_backends(apply, service, node, addr)) {
+            record_service_change(apply, HISTORY_SERVICE_SET, service->name);
+            apply_set_history_detail(apply, SERVICE_ATTRIBUTES[SERVICE_TO].name);
+        }
+    }
+    return true;
+}
+
+void apply_detach_backends_from_node(const struct apply *apply, int node)
+{
+    FOR_FIRST(service, apply->table->services, apply->table->services_end) {
+        FOR_FIRST(backend, service->backends, service->n_backends) {
+            if (backend->node == node + 1) {
+                backend->node = 0;
+                service->changed = apply->index;
+                apply->table->services_index = apply->index;
+            }
+        }
+    }
+}
+
+/* ------------------------------------------------------------------ drains */
+
+static void drain_backend(const struct apply *apply, struct service *service, int index)
+{
+    const struct command *command = apply->command;
+    struct backend *backend = &service->backends[index];
+
+    if (service_is_drained_as_wanted(backend, command)) {
+        return;
+    }
+    if (command->service_drain.ends_bar && backend->is_barred) {
+        role_bar_lift_from_backend(service, index);
+    }
+    backend->draining = command->service_drain.on;
+    backend->deadline_ms = command->service_drain.deadline_ms;
+    backend->deadline_index = backend->draining && command->service_drain.has_deadline ? apply->index : 0;
+    service->changed = apply->index;
+    record_service_change(apply, backend->draining ? HISTORY_SERVICE_DRAIN : HISTORY_SERVICE_UNDRAIN,
+                          service->name);
+    apply_set_history_detail(apply, SERVICE_ENDPOINT_TEXT(&backend->at));
+    apply_mark_table_changed(apply);
 }
 
 void apply_service_drain(const struct apply *apply)
 {
-    const char *name = apply->command->service_drain.name;
-    int slot = table_service_by_name(apply->table, name);
-    struct service *service = slot == SLOT_NONE ? NULL : &apply->table->services[slot];
-    struct backend *backend = NULL;
+    bool has_found = false;
 
-    if (service != NULL) {
-        backend = find_backend_to_drain(service, &apply->command->service_drain.at);
+    FOR_FIRST(service, apply->table->services, apply->table->services_end) {
+        FOR_BITS(i, service_find_backends_to_drain(apply->table, service, apply->command)) {
+            drain_backend(apply, service, i);
+            has_found = true;
+        }
     }
-    if (backend == NULL) {
-        refuse(apply, OUTCOME_STALE, "the backend is no longer in service %s", name);
-        return;
+    if (!has_found) {
+        refuse(apply, OUTCOME_STALE, "the backend is no longer in service %s",
+               apply->command->service_drain.name);
     }
-    bool ends_bar = apply->command->service_drain.ends_bar && backend->is_barred;
-    if (backend->draining == apply->command->service_drain.on && !ends_bar) {
-        return;
-    }
-    if (ends_bar) {
-        role_bar_lift_from_backend(service, (int)(backend - service->backends));
-    }
-    backend->draining = apply->command->service_drain.on;
-    service->changed = apply->index;
-    record_service_change(apply, backend->draining ? HISTORY_SERVICE_DRAIN : HISTORY_SERVICE_UNDRAIN, name);
-    apply_set_history_detail(apply, SERVICE_ENDPOINT_TEXT(&backend->at));
-    apply_mark_table_changed(apply);
 }
 
 bool apply_validate_vip_has_no_service(const struct apply *apply, int vip)

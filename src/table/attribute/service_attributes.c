@@ -5,12 +5,13 @@
 
 #include "base/buffer.h"
 #include "table/attribute/type.h"
+#include "table/service_host.h"
 #include "table/service_pool.h"
 #include "table/service_ports.h"
 #include "table/service_text.h"
 #include "table/target.h"
 
-#define BACKEND_TEXT_SIZE (ENDPOINT_TEXT_MAX + 24) /* enough for "ADDRESS:PORT=WEIGHT" */
+#define BACKEND_TEXT_SIZE (NAME_SIZE + 32) /* enough for "NODE:PORT=WEIGHT" and for an address */
 #define PORT_TEXT_SIZE 16
 
 static int parse_items_without_octal(struct config_reader *reader, const struct document_node *value,
@@ -161,32 +162,83 @@ static int format_backend_entry(struct config_reader *reader, const struct docum
         return config_refuse(reader, item, "backend '%.60s': expected {} or {weight: 50}", item->key->text);
     }
     if (weight == NULL) {
-        snprintf(ret, BACKEND_TEXT_SIZE, "%.60s", item->key->text);
+        snprintf(ret, BACKEND_TEXT_SIZE, "%.70s", item->key->text);
         return 0;
     }
-    snprintf(ret, BACKEND_TEXT_SIZE, "%.60s=%.16s", item->key->text, weight->text);
+    snprintf(ret, BACKEND_TEXT_SIZE, "%.70s=%.16s", item->key->text, weight->text);
     return config_refuse_octal(reader, weight);
+}
+
+static int parse_backend(struct config_reader *reader, const struct document_node *at, const char *text,
+                         struct service *service)
+{
+    char name[NAME_SIZE];
+    const char *rest = service_split_node_name(text, name);
+    int node = rest != NULL && strcasecmp(text, "none") != 0 ? cluster_find_node(reader, name) : SLOT_NONE;
+
+    if (node == SLOT_NONE) {
+        return attribute_parse_item(reader, at, text, service);
+    }
+    const char *problem = service_add_node_backend(service, is_backup_row(reader->key->attribute),
+                                                   cluster_of(reader)->table, node, rest);
+    return problem != NULL ? config_refuse(reader, at, "'%s' %s", text, problem) : 0;
+}
+
+static int parse_comma_separated_backends(struct config_reader *reader, const struct document_node *item,
+                                          struct service *service)
+{
+    char text[BACKEND_TEXT_SIZE];
+    const char *rest = item->text;
+
+    do {
+        rest += strspn(rest, " ");
+        size_t len = strcspn(rest, ",");
+
+        TEXT_PRINT(text, "%.*s", (int)len, rest);
+        int err = parse_backend(reader, item, text, service);
+        if (err != 0) {
+            return err;
+        }
+        rest += len;
+    } while (*rest++ == ',');
+    return 0;
+}
+
+/* Parses one item of a list of backends, or one entry of a map. */
+static int parse_backend_item(struct config_reader *reader, const struct document_node *item, bool is_in_map,
+                              struct service *service)
+{
+    char backend[BACKEND_TEXT_SIZE];
+
+    if (!is_in_map) {
+        int err = cluster_read_scalar(reader, item, reader->key->attribute->expected);
+        return err != 0 ? err : parse_comma_separated_backends(reader, item, service);
+    }
+    int err = format_backend_entry(reader, item, backend);
+    return err != 0 ? err : parse_backend(reader, item->key, backend, service);
 }
 
 static int parse_backends(struct config_reader *reader, const struct document_node *value, void *object)
 {
-    if (value->kind != DOCUMENT_MAP) {
-        return attribute_parse_items(reader, value, object);
-    }
     clear_backends(reader->key->attribute, object);
-    FOR_VALUES(item, value) {
-        char backend[BACKEND_TEXT_SIZE];
-
-        int err = format_backend_entry(reader, item, backend);
-        if (err != 0) {
-            return err;
-        }
-        err = attribute_parse_item(reader, item->key, backend, object);
+    FOR_LISTED(item, value) {
+        int err = parse_backend_item(reader, item, value->kind == DOCUMENT_MAP, object);
         if (err != 0) {
             return err;
         }
     }
     return 0;
+}
+
+static const char *format_backend_name(const struct table *table, const struct backend *backend,
+                                       char ret[BACKEND_TEXT_SIZE])
+{
+    if (backend->node == 0) {
+        return service_format_endpoint(&backend->at, ret);
+    }
+    const char *name = table->nodes[backend->node - 1].name;
+    return backend->at.port == 0 ? name
+                                 : text_format(ret, BACKEND_TEXT_SIZE, "%s:%u", name, backend->at.port);
 }
 
 static void format_backends(struct attribute_writer *writer, const struct attribute *row, const void *object)
@@ -198,7 +250,7 @@ static void format_backends(struct attribute_writer *writer, const struct attrib
         if (backend->backup != is_backup_row(row)) {
             continue;
         }
-        writer->put_key(writer, SERVICE_ENDPOINT_TEXT(&backend->at));
+        writer->put_key(writer, format_backend_name(writer->table, backend, (char[BACKEND_TEXT_SIZE]){0}));
         writer->begin_map(writer);
         if (backend->weight != BACKEND_WEIGHT_DEFAULT) {
             writer->put_key(writer, "weight");
@@ -233,7 +285,7 @@ static bool are_backend_lists_equal(const struct service *a, const struct servic
 
     while (i < a->n_backends && k < b->n_backends) {
         if (!endpoint_equal(&a->backends[i].at, &b->backends[k].at) ||
-            a->backends[i].weight != b->backends[k].weight) {
+            a->backends[i].weight != b->backends[k].weight || a->backends[i].node != b->backends[k].node) {
             return false;
         }
         i = find_next_backend(a, backups, i + 1);
@@ -384,10 +436,10 @@ const struct attribute SERVICE_ATTRIBUTES[SERVICE_ATTRIBUTES_N] = {
     /** Default: required. */
     [SERVICE_PORTS] = {"ports", .type = &PORT_LIST, LIST(n_ports), .expected = "ports, like 443, 53/udp, 25,587, 10000-20000 or all", .is_lenient = true,
         .option = "port", .value = "PORT,..", .help = "the ports to load-balance, like 443, 53/udp, 25,587, 10000-20000/udp or all; traffic to other ports still goes to the node that holds the VIP"},
-    /** Default: required. The backends, each as `ADDRESS` or `"ADDRESS:PORT"`. To set weights, map each
-     * backend to `{weight: N}`, from 1 to 1000. The default weight is 100. */
+    /** Default: required. The backends, each as `ADDRESS`, `"ADDRESS:PORT"`, `NODE` or `"NODE:PORT"`. To set
+     * weights, map each backend to `{weight: N}`, from 1 to 1000. The default weight is 100. */
     [SERVICE_TO] = {"to", .type = &BACKEND_LIST, LIST(n_backends), .expected = "backends, like 10.0.0.11:8443 or 10.0.0.12", .is_lenient = true,
-        .value = "BACKEND,..", .help = "the backends, each as ADDRESS[:PORT][=WEIGHT] (default: the service's port, and weight 100)"},
+        .value = "BACKEND,..", .help = "the backends, each as ADDRESS[:PORT][=WEIGHT], or with the name of a node as its ADDRESS (default: the service's port, and weight 100)"},
     [SERVICE_BACKUP] = {"backup", .type = &BACKEND_LIST, .since = 6, .expected = "backends, like 10.0.0.13:8443 or 10.0.0.13", .is_lenient = true,
         .value = "BACKEND,..", .help = "backends that are used only while all other backends are down or drained; \"none\" clears the list"},
     [SERVICE_MODE] = {"mode", 0, &ATTRIBUTE_WORD, FIELD(mode), .max = SERVICE_DNAT, .words = {"nat", "direct", "dnat"}, .is_lenient = true,

@@ -17,8 +17,10 @@ groups:
 vips:
   web: {address: 10.0.0.50/24, group: front, nodes: [a, b], require: [ok], dev: eth7}
   db: {address: 10.0.0.51/24, apart-from: [web], unit: db.service}
+  six: {address: "2001:db8::50/64"}
 services:
-  web: {vips: [web], ports: [80], to: [10.0.0.11], allow: all}
+  web: {vips: [web], ports: [80], to: [10.0.0.11, "a:8080"], allow: all}
+  six: {vips: [six], ports: [80], to: [a], backup: [b], allow: all}
 notifications:
   chat: {webhook: "https://chat.example.com/***", nodes: [c]}
 """
@@ -42,6 +44,7 @@ services:
   port: {vips: [db], ports: [80000], to: [10.0.0.11], allow: all} #!
   open: {vips: [db], ports: [80], to: [10.0.0.11]} #!
   twin: {vips: [db], ports: [80], to: [10.0.0.12], allow: all} #!
+  typo: {vips: [db], ports: [81], to: [10.0.0.256], allow: all} #!
 vipz: {} #!
 """,
     "table": """\

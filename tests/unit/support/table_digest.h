@@ -337,6 +337,8 @@ static uint64_t digest_service(uint64_t hash, const struct service *service)
                                        (uint64_t)backend->is_resting << 34 | (uint64_t)backend->is_awaited << 35 |
                                        (uint64_t)backend->owns_role << 36 | (uint64_t)backend->is_barred << 37);
         hash = digest_number(hash, backend->added);
+        hash = digest_number(hash, (uint64_t)backend->node << 32 | backend->deadline_ms);
+        hash = digest_number(hash, backend->deadline_index);
     }
     hash = service->alarm != ALARM_OFF ? digest_number(hash, service->alarm) : hash;
     return digest_number(digest_number(digest_number(hash, service->seed), service->created), service->changed);

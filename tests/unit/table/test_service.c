@@ -22,10 +22,11 @@ static bool parse_as_request(struct service *service, int attribute, const char 
 {
     char error[DOCUMENT_ERROR_SIZE];
     const struct config_key key = {.attribute = &SERVICE_ATTRIBUTES[attribute]};
-    struct config_reader reader = {.error = error, .key = &key};
+    static struct table no_nodes;
+    struct cluster_reader reader = {.config = {.error = error, .key = &key}, .table = &no_nodes};
     const struct document_node value = {.kind = DOCUMENT_SCALAR, .text = text};
 
-    return key.attribute->type->parse(&reader, &value, service) == 0;
+    return key.attribute->type->parse(&reader.config, &value, service) == 0;
 }
 
 static struct service make_service(uint8_t n_backends)

@@ -16,6 +16,7 @@
 #include "api/service/service.h"
 #include "document/cluster_document.h"
 #include "table/command.h"
+#include "table/service_host.h"
 #include "table/service_pool.h"
 #include "table/service_text.h"
 #include "table/table.h"
@@ -408,6 +409,40 @@ static void test_service_report_survives_encoding_and_parsing(void **state)
     free(table);
 }
 
+static enum outcome_code move_node(struct table *table, const char *endpoint)
+{
+    struct command command = {.type = COMMAND_NODE_SET, .node_set = {.id = 1, .set = NODE_SET_AT}};
+
+    assert_int_equal(endpoint_parse(endpoint, &command.node_set.at), 0);
+    return apply_command(table, &command).code;
+}
+
+static void test_backend_follows_the_address_of_its_node(void **state)
+{
+    struct table *table = make_table_with_two_vips();
+    struct command command = make_service_command("web", 0, "443", "10.0.0.11");
+    const struct service *service = &table->services[0];
+
+    assert_null(service_add_node_backend(&command.service.spec, false, table, 0, ""));
+    assert_needs_format(&command, HOST_BACKENDS_FORMAT);
+    table->format = HOST_BACKENDS_FORMAT;
+    assert_int_equal(apply_command(table, &command).code, OUTCOME_DONE);
+    table->services[0].backends[0].draining = true;
+
+    assert_int_equal(move_node(table, "10.0.0.11:7400"), OUTCOME_CONFLICT);
+    assert_int_equal(move_node(table, "[2001:db8::1]:7400"), OUTCOME_CONFLICT);
+    assert_string_equal(ADDR_TEXT(&table->nodes[0].at.addr), "10.0.0.1");
+    assert_int_equal(move_node(table, "10.0.0.12:7400"), OUTCOME_DONE);
+    assert_int_equal(service->n_backends, 2);
+    assert_string_equal(ADDR_TEXT(&service->backends[1].at.addr), "10.0.0.12");
+    assert_int_equal(service_get_non_draining_backends(service), 1);
+
+    /* This command was built for the node's earlier address. */
+    TEXT_COPY(command.service.spec.name, "late");
+    assert_int_equal(apply_command(table, &command).code, OUTCOME_STALE);
+    free(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -420,6 +455,7 @@ int main(void)
         cmocka_unit_test(test_remaining_backend_keeps_its_state_when_service_changes),
         cmocka_unit_test(test_removed_backend_keeps_its_flows_and_gets_no_new_ones),
         cmocka_unit_test(test_backend_keeps_its_hash_position_and_free_positions_are_reused),
+        cmocka_unit_test(test_backend_follows_the_address_of_its_node),
         cmocka_unit_test(test_service_report_survives_encoding_and_parsing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
