@@ -286,7 +286,9 @@ const char *vipd_version(void);
  *       weight?, scope?, all_failed?} -> {changed}
  *   check.del: name -> the same
  *   key.show: node? -> {node, keys: [ids, the one in use first], file: [ids], file_error?, connections, connections_other_key}
- *   key.accept, key.renew, key.drop: node? -> the same
+ *   key.accept, key.renew: node? -> the same
+ *   key.offer: node?, key (the id in use), secret (a new key) -> the same
+ *   key.drop: node?, key? (the id that must be in use) -> the same
  *   key.use: node?, key -> the same
  *   group.list, group.show: name -> {rows}; a row
  *   hook.own (own) -> the programs in this node's hooks-dir

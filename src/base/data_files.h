@@ -12,6 +12,8 @@
 #define DATA_FILE_ALIVE "alive"
 #define DATA_FILE_CREDENTIAL "credential"
 #define DATA_FILE_VOTERS "voters"
+#define DATA_FILE_ROTATED_KEY "rotated.key"
+#define DATA_FILE_UNFINISHED_KEY "rotated.key.new"
 #define DATA_FILE_UPTIME "uptime"
 #define DATA_FILE_UNFINISHED "unfinished" /* the new content of a file, until it is complete */
 #define DATA_FILE_LOCK "lock"
@@ -33,10 +35,11 @@ struct data_file
 /* This table lists everything with a fixed name, in the order of deletion. The database is deleted before its
  * write-ahead log, because without the log it would open with an older state. */
 static const struct data_file DATA_FILES[] = {
-    {DATA_FILE_DATABASE, false}, {DATA_FILE_WAL, false},        {DATA_FILE_WAL_INDEX, false},
-    {DATA_FILE_ALIVE, false},    {DATA_FILE_CREDENTIAL, false}, {DATA_FILE_VOTERS, false},
-    {DATA_FILE_UPTIME, false},   {DATA_FILE_UNFINISHED, false}, {DATA_DIRECTORY_BGP, true},
-    {DATA_DIRECTORY_JOIN, true}, {DATA_FILE_LOCK, false},
+    {DATA_FILE_DATABASE, false},       {DATA_FILE_WAL, false},        {DATA_FILE_WAL_INDEX, false},
+    {DATA_FILE_ALIVE, false},          {DATA_FILE_CREDENTIAL, false}, {DATA_FILE_VOTERS, false},
+    {DATA_FILE_UPTIME, false},         {DATA_FILE_UNFINISHED, false}, {DATA_FILE_ROTATED_KEY, false},
+    {DATA_FILE_UNFINISHED_KEY, false}, {DATA_DIRECTORY_BGP, true},    {DATA_DIRECTORY_JOIN, true},
+    {DATA_FILE_LOCK, false},
 };
 
 #endif

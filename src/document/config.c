@@ -4,6 +4,7 @@
 
 #include "base/fnv.h"
 #include "document/config_schema.h"
+#include "document/rotated_key.h"
 
 #include "base/near.h"
 #include "table/timing.h"
@@ -179,6 +180,9 @@ static int judge(struct document *document, bool to_run, struct config *ret, cha
 
     if (rv == 0 && to_run && config.keys.n == 0) {
         rv = config_refuse(&reader, document_root(document), "key 'key-file' is missing: the nodes need the cluster key to communicate; create it on one node with vipctl keygen and copy it to the others");
+    }
+    if (rv == 0 && to_run) {
+        rv = rotated_key_substitute(&config, &config.keys, error);
     }
     document_free(document);
     if (rv == 0) {

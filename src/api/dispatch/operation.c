@@ -101,6 +101,7 @@ static const struct api_operation OPERATIONS[] = {
     { "takeover", .kind = API_NODE },
     { "key.show", .kind = API_NODE },
     { "key.accept", .kind = API_NODE },
+    { "key.offer", .kind = API_NODE },
     { "key.use", .kind = API_NODE },
     { "key.renew", .kind = API_NODE },
     { "key.drop", .kind = API_NODE },

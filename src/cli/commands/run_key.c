@@ -2,8 +2,8 @@
  *
  * The daemons do what they are told one by one (key.accept, key.use, key.renew, key.drop); the order is kept here: no node
  * uses a key before all accept it, and none drops the old one before every connection is of the new one. Each step may
- * be repeated, so after any failure the same command goes on where this one ended. The keys themselves are in no message:
- * every node reads them from its own file. */
+ * be repeated, so after any failure the same command goes on where this one ended. Every node reads the keys from its own
+ * file, except that --new sends it a key (key.offer). */
 
 #include <poll.h>
 #include <stdio.h>
@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/commands/older_leader.h"
 
 #define NODES 64
 #define ID_SIZE 17
@@ -22,6 +23,7 @@ struct holder
 {
     char name[64];
     bool reached;
+    bool is_left_out;          /* It was not reached at the beginning, and --force goes on without it. */
     char trouble[256];         /* why it was not reached, or what is wrong with its file */
     struct vipd_reply *answer; /* the latest, as key.show has it; or NULL */
     const struct vipd_value *keys, *file; /* of it */
@@ -30,6 +32,7 @@ struct holder
 struct holders
 {
     unsigned n;
+    const char *secret; /* the new key while it is offered, else NULL */
     struct holder node[NODES];
 };
 
@@ -62,9 +65,9 @@ static bool has(const struct vipd_value *ids, const char *id)
 }
 
 /* Asks one node; its answer, or its trouble, is noted. 0, or a negative errno: this host's daemon is gone. */
-static int ask(struct cli *cli, struct holder *holder, const char *op, const char *key)
+static int ask(struct cli *cli, struct holder *holder, const char *op, const char *key, const char *secret)
 {
-    struct vipd_args *args = args_texts("node", holder->name, "key", key, NULL);
+    struct vipd_args *args = args_texts("node", holder->name, "key", key, "secret", secret, NULL);
     struct vipd_options options = { .timeout_ms = 5000 };
     struct vipd_reply *reply;
 
@@ -89,17 +92,18 @@ static int ask(struct cli *cli, struct holder *holder, const char *op, const cha
 /* Each node once, that is not left out; 0 or an exit code. */
 static int ask_all(struct cli *cli, struct holders *holders, const char *op, const char *key)
 {
-    bool shows = streq(op, "key.show");
-
     FOR_FIRST(holder, holders->node, holders->n) {
-        if (!shows && !holder->reached) {
-            continue; /* --force goes on without it */
+        bool is_first_look = streq(op, "key.show") && holder->answer == NULL;
+
+        if (holder->is_left_out) {
+            continue;
         }
-        int r = ask(cli, holder, op, key);
+        int r = ask(cli, holder, op, key, holders->secret);
         if (r < 0) {
             return complain(cli, ERROR_FAILED, "run the command again: it continues where it stopped", "local daemon error: %s", strerror(-r));
         }
-        if (!shows && !holder->reached) {
+        holder->is_left_out = is_first_look && !holder->reached;
+        if (!is_first_look && !holder->reached) {
             return complain(cli, ERROR_FAILED, "every node still accepts the key that the others use; run the command again", "%s", holder->trouble);
         }
     }
@@ -206,6 +210,9 @@ int run_key_list(struct cli *cli)
 static int check_reached(struct cli *cli, const struct holders *holders)
 {
     FOR_FIRST(holder, holders->node, holders->n) {
+        if (!holder->reached && has_option(cli, "new")) {
+            return complain(cli, ERROR_UNSAFE, "start or remove that node first, because it would never get the new key", "%s", holder->trouble);
+        }
         if (!holder->reached && !cli->options.force) {
             return complain(cli, ERROR_UNSAFE, "use --force to continue without that node; it is then cut off until its key-file contains the new key",
                             "%s", holder->trouble);
@@ -305,6 +312,26 @@ static bool is_done(const struct holders *holders, const char *key)
     return true;
 }
 
+/* Lets every node use `key` for all its connections. */
+static int use_everywhere(struct cli *cli, struct holders *holders, const char *key)
+{
+    int r = ask_all(cli, holders, "key.use", key);
+
+    return r != 0 ? r : renew(cli, holders);
+}
+
+/* A host that has joined since the first look may have only the old key. */
+static int check_no_new_node(struct cli *cli, const struct holders *holders)
+{
+    AUTO_REPLY struct vipd_reply *reply = NULL;
+    int r = cli_list(cli, "node.list", NULL, 0, &reply);
+
+    if (r == 0 && vipd_count(vipd_reply_result(reply)) > holders->n) {
+        return complain(cli, ERROR_FAILED, "run the command again", "a node has joined in the meantime");
+    }
+    return r;
+}
+
 static int change(struct cli *cli, struct holders *holders, const char *key)
 {
     int r = ask_all(cli, holders, "key.accept", NULL);
@@ -312,15 +339,68 @@ static int change(struct cli *cli, struct holders *holders, const char *key)
     if (r != 0) {
         return r;
     }
-    r = ask_all(cli, holders, "key.use", key);
+    r = use_everywhere(cli, holders, key);
     if (r != 0) {
         return r;
     }
-    r = renew(cli, holders);
+    r = check_no_new_node(cli, holders);
+    return r != 0 ? r : ask_all(cli, holders, "key.drop", key);
+}
+
+/* Stores the id of a key that every node accepts. Returns false if there is none. */
+static bool find_common_key(const struct holders *holders, char ret[ID_SIZE])
+{
+    FOR_EACH (id, holders->node[0].keys) {
+        unsigned n_accepting = 0;
+
+        snprintf(ret, ID_SIZE, "%s", vipd_text(id, ""));
+        FOR_FIRST(holder, holders->node, holders->n) {
+            n_accepting += has(holder->keys, ret);
+        }
+        if (n_accepting == holders->n) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Makes a key, and gives it to every node as the second one. No connection may depend on the key that it replaces there. 0 or an exit code. */
+static int offer_new_key(struct cli *cli, struct holders *holders, const char *common, char ret[ID_SIZE])
+{
+    char secret[KEY_TEXT_SIZE];
+    int r = use_everywhere(cli, holders, common);
+
     if (r != 0) {
         return r;
     }
-    return ask_all(cli, holders, "key.drop", NULL);
+    if (!random_key(secret)) {
+        return complain(cli, ERROR_FAILED, NULL, "cannot generate random numbers");
+    }
+    holders->secret = secret;
+    r = ask_all(cli, holders, "key.offer", common);
+    holders->secret = NULL;
+    explicit_bzero(secret, sizeof secret);
+    snprintf(ret, ID_SIZE, "%s", vipd_text(vipd_next(vipd_first(holders->node[0].keys)), ""));
+    return r;
+}
+
+/* Gives every node a new key, whose id stays "" in a dry run. The key of an interrupted attempt is replaced like any other. 0 or an exit code. */
+static int choose_new(struct cli *cli, struct holders *holders, char ret[ID_SIZE])
+{
+    char common[ID_SIZE];
+
+    FOR_FIRST(holder, holders->node, holders->n) {
+        if (vipd_get(answer_of(holder), "manager") != NULL) {
+            return complain(cli, ERROR_UNSAFE, NULL, "--new is not possible here, because %s gives the nodes their key", get_text(answer_of(holder), "manager"));
+        }
+    }
+    if (older_leader_is_possible(cli)) {
+        return complain(cli, ERROR_NEEDS_NEWER_FORMAT, "upgrade every node first", "--new needs vipd 0.10 on every node");
+    }
+    if (!find_common_key(holders, common)) {
+        return complain(cli, ERROR_UNSAFE, "vipctl key list shows the keys", "there is no key that every node accepts");
+    }
+    return cli->options.dry_run ? 0 : offer_new_key(cli, holders, common, ret);
 }
 
 static void advise(struct cli *cli, struct holders *holders, const char *key)
@@ -340,8 +420,11 @@ static void advise(struct cli *cli, struct holders *holders, const char *key)
 static int rotate_cluster_key(struct cli *cli, struct holders *holders)
 {
     char key[ID_SIZE] = "";
-    int err = look(cli, holders);
 
+    if (has_option(cli, "new") && cli->n_args > 0) {
+        return complain(cli, ERROR_CONFLICTING_OPTIONS, NULL, "--new makes a key, so it takes no KEY");
+    }
+    int err = look(cli, holders);
     if (err != 0) {
         return err;
     }
@@ -349,12 +432,12 @@ static int rotate_cluster_key(struct cli *cli, struct holders *holders)
     if (err != 0) {
         return err;
     }
-    err = choose(cli, holders, key);
+    err = has_option(cli, "new") ? choose_new(cli, holders, key) : choose(cli, holders, key);
     if (err != 0) {
         return err;
     }
     if (is_done(holders, key)) {
-        return complain(cli, ERROR_NOT_FOUND, "remove any other key from key-file, append one from vipctl keygen, and copy the file to every node",
+        return complain(cli, ERROR_NOT_FOUND, "use --new; if the key was stolen, append one from vipctl keygen to key-file instead, and copy the file to every node",
                         "there is no new key: every node already uses key %s and no other", key);
     }
     if (!cli->options.dry_run) {
@@ -368,7 +451,7 @@ static int rotate_cluster_key(struct cli *cli, struct holders *holders)
         return 0;
     }
     if (cli->options.dry_run) {
-        say(cli, "\nevery node would use key %s (--dry-run: nothing was changed)\n", key);
+        say(cli, "\nevery node would use %s%s (--dry-run: nothing was changed)\n", key[0] != '\0' ? "key " : "a new key", key);
     } else {
         advise(cli, holders, key);
     }

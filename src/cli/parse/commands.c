@@ -118,6 +118,11 @@ static const struct option_spec service_undrain_options[] = {
     { 0 },
 };
 
+static const struct option_spec key_rotate_options[] = {
+    { "new", 0, NULL, "make a key, and give it to all nodes; not for a stolen key" },
+    { 0 },
+};
+
 static const struct option_spec validate_options[] = {
     { "file", 'f', "FILE", "the YAML document; - reads standard input" },
     { 0 },
@@ -827,16 +832,19 @@ static const struct command table[] = {
     },
     {
         "key rotate", "[KEY]", SETUP, "Change the cluster key without downtime",
-        "First append a new key to the key file on one node, and copy that file to all other nodes. The\n"
-        "command then makes every node accept the new key, switches every node to it, reopens all connections\n"
-        "between nodes, and stops accepting the old key. KEY is an id from vipctl key list (default: the last\n"
+        "With --new, the command does everything. The new key then travels under the old one, so a stolen key\n"
+        "needs the other way: first append a new key to the key file on one node, and copy that file to all\n"
+        "other nodes. The command makes every node accept the new key, switches every node to it, reopens all\n"
+        "connections between nodes, and stops accepting the old key.\n"
+        "KEY is an id from vipctl key list (default: the last\n"
         "key that is in every node's file). The command is refused (exit code 3) if a node would be cut off,\n"
         "unless you give --force. If it is interrupted, run it again: it continues where it stopped. Without\n"
         "a new key, it exits with 6.",
+        "  vipctl key rotate --new\n"
         "  vipctl keygen >> /etc/vipd/cluster.key   # on one node; copy it to the others\n"
         "  vipctl key rotate --dry-run && vipctl key rotate\n"
         "  sed -i 1d /etc/vipd/cluster.key          # afterwards, on every node\n",
-        NULL, 0, 1, true, run_key_rotate,
+        key_rotate_options, 0, 1, true, run_key_rotate,
     },
     {
         "version", "", SETUP, "Show the versions of vipctl and the daemon", NULL, "  vipctl version\n", NULL, 0, 0, false,

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "daemon/cluster/retired_keys.h"
+#include "document/rotated_key.h"
 
 struct keys
 {
@@ -83,7 +84,7 @@ void keys_reload(struct keys *self)
     WIPED struct config_keys keys;
     char error[CONFIG_ERROR_SIZE];
 
-    if (config_load_keys(self->context->config->key_file, &keys, error)) {
+    if (rotated_key_load(self->context->config, &keys, error)) {
         log_write(LOG_KEYS_BAD, "what=\"%s\"", error);
         return;
     }

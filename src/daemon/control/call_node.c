@@ -2,10 +2,15 @@
 
 #include "daemon/control/call_node.h"
 
+#include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/buffer.h"
+#include "document/key_text.h"
+#include "document/rotated_key.h"
+#include "table/format.h"
 
 struct call_node
 {
@@ -38,6 +43,7 @@ void call_node_free(struct call_node *handler)
 
 #define ID_SIZE 17
 #define KEY_PATIENCE_MS 1000u
+#define KEY_MANAGER_VARIABLE "VIPD_KEY_MANAGER" /* It names a program that gives the nodes their key. */
 
 /* What the key file has now, which need not be in effect. A child process reads it: its disk may hang, and whoever may look can ask for
  * this. */
@@ -47,11 +53,45 @@ struct key_file
     char error[CONFIG_ERROR_SIZE]; /* "": it was read */
 };
 
+/* Returns whether the node uses the key with the id in the request's argument `key`. */
+static bool uses_named_key(const struct call_node *handler, const struct call *call)
+{
+    return tls_key_id(keys_get(handler->deps.keys)->key[0]) == strtoull(value_get_string(call->request.args, "key", ""), NULL, 16);
+}
+
+/* Stores the keys that "key.offer" or "key.drop" leaves, before they take effect, so that a restart finds them. Returns 0, or a negative errno
+ * with a message. */
+static int store_keys(const struct call_node *handler, const struct call *call, char error[CONFIG_ERROR_SIZE])
+{
+    const char *secret = value_get_string(call->request.args, "secret", "");
+    bool is_offer = call_is(call, "key.offer");
+    struct config_keys keys = *keys_get(handler->deps.keys), offered;
+    int err = -EINVAL;
+
+    if (!is_offer && !(call_is(call, "key.drop") && value_get(call->request.args, "key") != NULL)) {
+        err = 0;
+    } else if (!uses_named_key(handler, call)) {
+        snprintf(error, CONFIG_ERROR_SIZE, "it uses another key now, perhaps because it has been restarted");
+    } else if (!is_offer) {
+        keys.n = 1;
+        err = rotated_key_store(handler->context->config, &keys, error);
+    } else if (getenv(KEY_MANAGER_VARIABLE) != NULL || handler->context->table->format < ROTATED_KEY_FORMAT) {
+        snprintf(error, CONFIG_ERROR_SIZE, "it takes keys only from its key file");
+    } else if (key_text_parse(secret, strlen(secret), &offered, error) == 0) {
+        memcpy(keys.key[1], offered.key[0], sizeof keys.key[1]);
+        keys.n = 2;
+        err = rotated_key_store(handler->context->config, &keys, error);
+    }
+    explicit_bzero(&keys, sizeof keys);
+    explicit_bzero(&offered, sizeof offered);
+    return err;
+}
+
 static void read_file(void *ud, struct call *call, const struct api_view *view, struct value_arena *arena, void *payload, struct control_reply *ret)
 {
     const struct call_node *handler = ud;
     struct key_file file = {0};
-    if (config_load_keys(handler->context->config->key_file, &file.keys, file.error)) {
+    if (store_keys(handler, call, file.error) != 0 || rotated_key_load(handler->context->config, &file.keys, file.error) != 0) {
         file.keys.n = 0;
     }
     memcpy(payload, &file, sizeof file);
@@ -83,6 +123,7 @@ static void show_keys(struct call_node *handler, struct call *call, const struct
         value_put_string(&arena, result, "file_error", file->error);
     }
     value_put(&arena, result, "file", in_file);
+    value_fill(&arena, result, "manager %s?", getenv(KEY_MANAGER_VARIABLE));
     value_put_uint(&arena, result, "connections", used);
     value_put_uint(&arena, result, "connections_other_key", other);
     call_finish(call, &(struct control_reply){.result = result});
@@ -102,10 +143,11 @@ static void answer(void *ud, struct call *call, const struct control_reply *told
     }
     if (call_is(call, "key.renew")) {
         peers_renew(members_peers(handler->deps.members));
-    } else if (call_is(call, "key.drop")) {
+    } else if (call_is(call, "key.drop") && !file.error[0]) {
         keys_drop_second_key(handler->deps.keys);
     }
-    if (call_is(call, "key.accept") && (file.error[0] || keys_accept(handler->deps.keys, &file.keys, file.error))) {
+    bool accepts = call_is(call, "key.accept") || call_is(call, "key.offer");
+    if (((accepts || call_is(call, "key.drop")) && file.error[0]) || (accepts && keys_accept(handler->deps.keys, &file.keys, file.error))) {
         call_refuse(call, ERROR_FILE_ERROR, NULL, "node %s: %s", handler->context->name, file.error);
     } else if (call_is(call, "key.use") && (strlen(key) != ID_SIZE - 1 || strspn(key, "0123456789abcdef") != ID_SIZE - 1)) {
         call_refuse(call, ERROR_INVALID_ARGUMENT, "vipctl key list shows the key ids", "a key id consists of 16 hexadecimal digits");

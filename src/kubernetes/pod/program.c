@@ -53,7 +53,7 @@ static bool pass_descriptors(const struct descriptors *store)
 
 static bool act_as_service_manager(const struct service_manager *manager)
 {
-    return pass_descriptors(manager->descriptors) &&
+    return pass_descriptors(manager->descriptors) && setenv("VIPD_KEY_MANAGER", "the Helm chart", 1) == 0 &&
            setenv("NOTIFY_SOCKET", manager->notify_socket, 1) == 0 &&
            setenv("WATCHDOG_PID", FORMAT_TEMP("%d", getpid()), 1) == 0 &&
            setenv("WATCHDOG_USEC", FORMAT_TEMP("%" PRIu64, manager->watchdog_ms * 1000), 1) == 0;

@@ -8,6 +8,7 @@ import signal
 
 import pytest
 
+import control
 from cluster import CALM, FAILED, NOT_FOUND, UNSAFE, USAGE, Cluster, run, wait_until
 
 
@@ -133,6 +134,71 @@ def test_nobody_is_cut_off_by_a_change(cluster):
     for node in cluster:
         give(node, new)
         node.signal(signal.SIGHUP)
+
+
+def used_key(cluster):
+    """Returns the id of the only key that the nodes accept, also after a restart."""
+    ((only,),) = {tuple(row[column]) for row in keys(cluster["a"]).values() for column in ("keys", "file")}
+    return only
+
+
+def kill_and_start(cluster, *nodes):
+    for node in nodes:
+        node.kill()
+    for node in nodes:
+        node.start()
+    cluster.wait_formed()
+    wait_until(lambda: all(row["reached"] and row["connections"] + row["connections_other_key"] == 2 for row in keys(cluster["a"]).values()))
+
+
+def test_a_new_key_is_made_in_one_command_that_survives_kills():
+    with Cluster(3, profile="wan") as cluster:
+        for node in cluster:
+            node.extra["key-file"] = node.folder / "cluster.key"
+            give(node, cluster.key.read_text())
+        cluster.start().wait_formed()
+        a, ids = cluster["a"], [used_key(cluster)]
+        a.vipctl("key", "rotate", "--new", "--dry-run")
+        assert used_key(cluster) == ids[0]
+
+        # Each rotation gets through some steps, of which the last reaches only the leader, before that is killed.
+        steps = ["key.offer", "key.use", "key.drop"]
+        for n_steps in range(1, len(steps) + 1):
+            leader, args = cluster.leader(), {"key": ids[-1], "secret": new_key()}
+            for step in steps[:n_steps]:
+                for node in [leader] if step == steps[n_steps - 1] else cluster:
+                    assert control.ask(node.control, step, args) is not None
+                if step == "key.offer":
+                    args = {"key": keys(leader)[leader.name]["keys"][1]}
+            kill_and_start(cluster, leader)
+            a.vipctl("key", "rotate", "--new")
+            ids.append(used_key(cluster))
+        assert len(set(ids)) == len(ids)
+
+        kill_and_start(cluster, *cluster)
+        assert used_key(cluster) == ids[-1]
+        assert a.vipctl("key", "rotate", code=NOT_FOUND)["cause"] == "not-found"  # It does not return to the key in the file.
+        assert "key-file-stale" not in a.vipctl_raw("doctor", "-o", "json").stdout
+        stored = a.data / "rotated.key"
+        secret = stored.read_text().split()[0]
+        assert stored.stat().st_mode & 0o777 == 0o600
+        for kept in [a.log, *(path for path in a.data.rglob("*") if path.is_file() and path != stored)]:
+            assert secret.encode() not in kept.read_bytes() and bytes.fromhex(secret) not in kept.read_bytes(), kept
+
+        # A stolen key is still replaced by way of the files.
+        replacement = new_key()
+        for node in cluster:
+            give(node, cluster.key.read_text() + replacement)
+        a.vipctl("key", "rotate")
+        for node in cluster:
+            give(node, replacement)
+        assert used_key(cluster) not in ids and not stored.exists()
+
+        cluster["c"].terminate()
+        assert a.vipctl("key", "rotate", "--new", "--force", code=UNSAFE)["cause"] == "unsafe"
+        cluster["c"].start(before=["env", "VIPD_KEY_MANAGER=the Helm chart"])
+        wait_until(lambda: keys(a)["c"]["reached"])
+        assert "Helm chart" in a.vipctl("key", "rotate", "--new", code=UNSAFE)["error"]
 
 
 @contextlib.contextmanager
