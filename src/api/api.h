@@ -117,6 +117,7 @@ struct api_daemon
     unsigned (*interfaces)(const void *ud, const char **ret, unsigned max); /* names of all that this host has; NULL: not known */
     const void *unit_listing, *program_listing, *check_listing, *check_file_listing; /* as in enum inventory_list; NULL if unknown */
     unsigned (*list_files)(const void *listing, const char **ret, unsigned max); /* It returns `max` if it does not know all names. It may be NULL. */
+    uint64_t (*get_digest)(const void *listing, unsigned index); /* of a program that list_files() has returned, or 0 if unknown. It may be NULL. */
     const struct addr *dropped_vip; /* for "doctor": the VIP whose packets the fence keeps dropping, of family 0 if it is not known; or NULL */
     bool suspects_arp_limit; /* for "doctor": many VIPs have lately replied to probes only late */
     const char *lacks_rule; /* for "doctor": a rule of the host that a VIP here cannot follow; NULL: none is known */

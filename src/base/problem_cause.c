@@ -285,6 +285,9 @@ static const struct problem_cause_row CAUSES[] = {
     [PROBLEM_ARP_LIMITED] = {"arp-limited", "reach", SILENT},
     /** A hook cannot be run, has failed, or was skipped on a node. */
     [PROBLEM_HOOK_FAILING] = {"hook-failing", "hooks", WARNING(30)},
+    /** A program in `hooks-dir` or `checks-dir` has different contents on different nodes. Only its size and its first
+     * MiB are compared. This is a note. */
+    [PROBLEM_PROGRAM_DIFFERS] = {"program-differs", "programs", SILENT},
     /** A file with a secret is readable by too many users. */
     [PROBLEM_SECRET_EXPOSED] = {"secret-exposed", "secrets", WARNING(120)},
     /** A VIP's systemd unit cannot be started on a node, or is enabled at boot. */

@@ -1,7 +1,10 @@
 /* Writes and reads the lists of what a node's host has. See inventory.h. */
 
 #include "api/problems/inventory.h"
+#include "api/problems/finding.h"
 #include "base/near.h"
+#include "table/format.h"
+#include "table/target.h"
 
 static const char *const REPORT_KEYS[] = {
     [INVENTORY_UNITS] = "permitted_units",         [INVENTORY_PROGRAMS] = "programs",
@@ -11,6 +14,19 @@ static const char *const REPORT_KEYS[] = {
 _Static_assert(LENGTH(REPORT_KEYS) == INVENTORY_INTERFACES + 1, "each list has a key");
 
 #define LACKS_EBPF_KEY "lacks_ebpf"
+#define NODES_NAMED_MAX 5
+#define DIFFERENCES_MAX 20 /* for each directory */
+
+/* The lists whose names have digests, which a report has in a map from the name to the digest. */
+static const struct program_directory
+{
+    enum inventory_list list;
+    const char *report_key;
+    const char *config_key;
+} PROGRAM_DIRECTORIES[] = {
+    {INVENTORY_PROGRAMS, "program_digests", "hooks-dir"},
+    {INVENTORY_CHECK_PROGRAMS, "check_digests", "checks-dir"},
+};
 
 static bool does_own_node_lack_ebpf(const struct api_daemon *daemon)
 {
@@ -48,6 +64,26 @@ static bool get_own_inventory(const struct api_daemon *daemon, enum inventory_li
     return ret->n <= INVENTORY_NAMES_MAX;
 }
 
+static struct value *map_own_digests(const struct api_daemon *daemon, enum inventory_list list,
+                                     struct value_arena *arena)
+{
+    const void *listing = list == INVENTORY_PROGRAMS ? daemon->program_listing : daemon->check_listing;
+    struct value *digests = value_map(arena);
+    struct inventory inventory;
+
+    if (daemon->get_digest == NULL || !get_own_inventory(daemon, list, &inventory)) {
+        return digests;
+    }
+    for (unsigned i = 0; i < inventory.n; i++) {
+        uint64_t digest = daemon->get_digest(listing, i);
+
+        if (digest != 0 && target_is_program(inventory.names[i])) {
+            value_put_uint(arena, digests, inventory.names[i], digest);
+        }
+    }
+    return digests;
+}
+
 void api_put_own_inventory(const struct api_view *view, struct value_arena *arena, struct value *report)
 {
     struct inventory inventory;
@@ -64,6 +100,13 @@ void api_put_own_inventory(const struct api_view *view, struct value_arena *aren
             value_push(arena, names, value_string(arena, *name));
         }
         value_put(arena, report, REPORT_KEYS[list], names);
+    }
+    if (view->table->format < PROGRAM_DIGESTS_FORMAT) {
+        return;
+    }
+    FOR_ALL(directory, PROGRAM_DIRECTORIES) {
+        value_put(arena, report, directory->report_key,
+                  map_own_digests(view->daemon, directory->list, arena));
     }
 }
 
@@ -130,4 +173,69 @@ struct shortage api_find_shortage(const struct api_call *call, uint64_t nodes, e
         }
     }
     return shortage;
+}
+
+/* ------------------------------------------------------------------ programs that differ */
+
+/* Adds a note if the program differs, unless a node before `first` has it too. Returns whether it has added
+ * one. */
+static bool note_differing_program(const struct api_call *call, const struct program_directory *directory,
+                                   const struct value *const digests[NODES_MAX], int first, const char *name)
+{
+    uint64_t reference = value_get_uint(digests[first], name, 0);
+    uint64_t same = 0;
+    uint64_t others = 0;
+
+    FOR_NODES(node, call->table) {
+        uint64_t digest = value_get_uint(digests[node], name, 0);
+
+        if (digest != 0 && node < first) {
+            return false;
+        }
+        same |= (uint64_t)(digest == reference) << node;
+        others |= (uint64_t)(digest != reference && digest != 0) << node;
+    }
+    if (others == 0) {
+        return false;
+    }
+    const char *message =
+        api_format(call, "program %s in %s differs between the nodes: the file on %s is not the one on %s",
+                   name, directory->config_key, api_join_node_names(call, others, NODES_NAMED_MAX),
+                   api_join_node_names(call, same, NODES_NAMED_MAX));
+    api_add_finding(
+        call, message,
+        &(struct finding){.cause = PROBLEM_PROGRAM_DIFFERS,
+                          .ok = true,
+                          .advice = "unless that is intended, copy the right file to every node"});
+    return true;
+}
+
+static void note_differences_in_directory(const struct api_call *call,
+                                          const struct program_directory *directory)
+{
+    const struct api_daemon *daemon = call->daemon;
+    const struct value *digests[NODES_MAX] = {0};
+    unsigned n_notes = 0;
+
+    FOR_EACH_NODE(slot, node, call->table) {
+        if (node->id == daemon->id) {
+            digests[slot] = map_own_digests(daemon, directory->list, call->arena);
+        } else if (daemon->report != NULL) {
+            digests[slot] = value_get(daemon->report(daemon->reports_ud, slot), directory->report_key);
+        }
+    }
+    FOR_NODES(node, call->table) {
+        FOR_ITEMS(program, value_is(digests[node], VALUE_MAP) ? digests[node] : NULL) {
+            if (n_notes < DIFFERENCES_MAX) {
+                n_notes += note_differing_program(call, directory, digests, node, program->key);
+            }
+        }
+    }
+}
+
+void api_add_differing_program_notes(const struct api_call *call)
+{
+    FOR_ALL(directory, PROGRAM_DIRECTORIES) {
+        note_differences_in_directory(call, directory);
+    }
 }

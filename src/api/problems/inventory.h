@@ -38,6 +38,9 @@ bool inventory_contains(const struct inventory *inventory, const char *name);
  * service. */
 bool api_node_lacks_ebpf(const struct api_call *call, int node);
 
+/* Adds a note for each program of hooks or checks whose content differs between the nodes. */
+void api_add_differing_program_notes(const struct api_call *call);
+
 /* Where a name is missing. Nodes that are down are in neither set. */
 struct shortage
 {

@@ -19,6 +19,7 @@
 #include "api/problems/duplicates.h"
 #include "api/problems/finding.h"
 #include "api/problems/heartbeat_network.h"
+#include "api/problems/inventory.h"
 #include "api/problems/kernel_errors.h"
 #include "api/problems/own.h"
 #include "api/problems/reached.h"
@@ -617,6 +618,7 @@ struct value *api_run_doctor(const struct api_call *call)
     struct value *rows = value_array(call->arena);
     bool healthy = problems == NULL;
 
+    api_add_differing_program_notes(&looking);
     api_append_finding_rows(call, problems, rows);
     api_append_finding_rows(call, api_take_findings(&looking, true), rows);
     struct value *result = value_row(call->arena, "healthy %d, node %s", healthy, asked);

@@ -7,17 +7,31 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/fnv.h"
+#include "base/heap.h"
 #include "io/process/worker.h"
 
 #define NAMES_BYTES 4096
 #define CURRENT_FOR_MS 3000 /* An older list counts as unknown. */
+#define DIGESTS_MAX 128
+/* A digest covers the size of a file and this much of it, because other jobs wait for the worker. */
+#define DIGESTED_BYTES_MAX (1 << 20)
+
+struct file_digest
+{
+    uint64_t version; /* This hash of the file's metadata changes with its content. */
+    uint64_t content;
+};
 
 struct name_list
 {
     char bytes[NAMES_BYTES]; /* the names, each with its NUL */
     size_t len;
+    unsigned n;
+    struct file_digest digests[DIGESTS_MAX];
     bool is_complete;
 };
 
@@ -33,6 +47,41 @@ struct listing
     int mode;               /* the job's input */
     struct name_list found; /* the job's output */
 };
+
+/* Returns 0 if the file cannot be read. */
+static uint64_t digest_content(int dir_fd, const char *name, uint64_t size)
+{
+    AUTO_CLOSE int fd = openat(dir_fd, name, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    char bytes[4096];
+    uint64_t hash = FNV64_OFFSET_BASIS ^ size;
+    ssize_t len = fd < 0 ? -1 : 1;
+
+    for (ssize_t total = 0; len > 0 && total < DIGESTED_BYTES_MAX; total += len) {
+        len = read(fd, bytes, sizeof bytes);
+        hash = fnv64_update(hash, bytes, len > 0 ? (size_t)len : 0);
+    }
+    return len < 0 ? 0 : hash;
+}
+
+/* Reads the file only if it is not the one from which *digest was computed. */
+static void update_digest(struct file_digest *digest, int dir_fd, const char *name)
+{
+    struct stat file;
+
+    if (fstatat(dir_fd, name, &file, 0) != 0 || !S_ISREG(file.st_mode)) {
+        *digest = (struct file_digest){0};
+        return;
+    }
+    const uint64_t metadata[] = {file.st_dev, file.st_ino, (uint64_t)file.st_size,
+                                 (uint64_t)file.st_ctim.tv_sec, (uint64_t)file.st_ctim.tv_nsec};
+    uint64_t version = FNV64_OFFSET_BASIS;
+    FOR_ALL(number, metadata) {
+        version = (version ^ *number) * FNV64_PRIME;
+    }
+    if (digest->version != version || digest->content == 0) {
+        *digest = (struct file_digest){version, digest_content(dir_fd, name, (uint64_t)file.st_size)};
+    }
+}
 
 /* Returns false if the names do not fit. */
 static bool append_entries(struct listing *listing, int dir_fd, const char *entries, size_t len)
@@ -54,6 +103,10 @@ static bool append_entries(struct listing *listing, int dir_fd, const char *entr
         }
         memcpy(list->bytes + list->len, name, size);
         list->len += size;
+        if (listing->mode == X_OK && list->n < DIGESTS_MAX) {
+            update_digest(&list->digests[list->n], dir_fd, name);
+        }
+        list->n++;
     }
     return true;
 }
@@ -67,6 +120,7 @@ static void read_directory(void *data)
     int fd = open(listing->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     list->len = 0;
+    list->n = 0;
     if (fd < 0) {
         list->is_complete = errno == ENOENT;
         return;
@@ -125,4 +179,11 @@ unsigned listing_get_names(const void *ud, const char **ret, unsigned max)
         ret[n++] = list->bytes + offset;
     }
     return n;
+}
+
+uint64_t listing_get_digest(const void *ud, unsigned index)
+{
+    const struct listing *listing = ud;
+
+    return index < DIGESTS_MAX ? listing->names.digests[index].content : 0;
 }

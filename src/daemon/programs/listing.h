@@ -23,4 +23,8 @@ void listing_refresh(struct listing *listing);
  * of date. The names are valid until the event loop runs again. `ud` is the listing. */
 unsigned listing_get_names(const void *ud, const char **ret, unsigned max);
 
+/* Returns a digest of the content of the file at `index` among those names. Only a listing with the mode X_OK
+ * has digests. Returns 0 if the digest is unknown. */
+uint64_t listing_get_digest(const void *ud, unsigned index);
+
 #endif

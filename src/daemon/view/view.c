@@ -269,6 +269,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .check_listing = r->check_programs,
         .check_file_listing = r->check_files,
         .list_files = listing_get_names,
+        .get_digest = listing_get_digest,
         .dead_link = dev[0] && !netlink_is_up(r->context->netlink, dev) && !core_has_quorum(r->context->core, daemon_now()) ? dev : NULL,
         .lacks_carrier = dev[0] && !netlink_is_up(r->context->netlink, dev) && device_is_enabled(dev),
         .data = disk->all ? r->context->config->data : NULL,
