@@ -96,7 +96,8 @@ static void apply_each_object(struct validator *validator, enum object_kind kind
 {
     const struct object_list *list = &validator->wanted.changes.objects[kind];
 
-    FOR_FIRST(item, list->items, list->n) {
+    for (uint32_t i = 0; i < list->n; i++) {
+        const struct object_item *item = &list->items[i];
         struct apply_command part = {0};
 
         part.objects[kind] = (struct object_list){.items = item, .n = 1};
