@@ -65,7 +65,7 @@ def test_script_waits_until_the_next_host_may_be_updated(site):
 @pytest.mark.skipif(not shutil.which("jq"), reason="jq is not installed")
 def test_script_detects_that_the_cluster_differs_from_the_document(site):
     a = site.machines[0]
-    command = find_jq_command("reference/cluster-document.md")
+    command = find_jq_command("operate/changes.md")
     a.shell("vipctl export > cluster.yaml")
     a.shell(command)
     a.vipctl("vip set web --prefer b")
