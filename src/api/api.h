@@ -90,6 +90,7 @@ struct api_hooks
 
 struct api_notices;
 struct client_reports;
+struct service_log;
 struct clients_report;
 
 /* What the daemon says of itself. */
@@ -143,6 +144,7 @@ struct api_daemon
     uint64_t running_hosts; /* without a quorum: the members, by slot, whose hosts answer on the link */
     const struct core *holder; /* the core that holds this node's VIPs, even in a view of the stored state; or NULL */
     bool is_election_overdue; /* This node has had no leader for longer than an election takes. */
+    const struct service_log *service_log; /* It may be NULL. */
     const struct client_reports *client_reports;
     const struct clients_report *(*get_clients_report)(const struct client_reports *reports, int node); /* The function and its result may be NULL. */
     const void *reports_ud;

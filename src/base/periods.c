@@ -180,3 +180,16 @@ int64_t periods_get_end_ms(const struct periods *set)
 {
     return set->n > 0 ? set->items[set->n - 1].until_ms : 0;
 }
+
+void periods_shift(struct periods *set, int64_t by_ms)
+{
+    FOR_FIRST(period, set->items, set->n) {
+        period->from_ms += by_ms;
+        period->until_ms += by_ms;
+    }
+}
+
+int64_t periods_get_last_start_ms(const struct periods *periods)
+{
+    return periods->n > 0 ? periods->items[periods->n - 1].from_ms : 0;
+}

@@ -40,6 +40,9 @@ void periods_close_short_gaps(struct periods *set, int64_t min_ms);
 /* Removes the periods that are shorter than `min_ms`. */
 void periods_drop_short(struct periods *set, int64_t min_ms);
 
+/* Moves all times by `by_ms`. */
+void periods_shift(struct periods *set, int64_t by_ms);
+
 bool periods_overlap(const struct periods *set, struct period period);
 bool periods_equal(const struct periods *a, const struct periods *b);
 
@@ -47,3 +50,6 @@ bool periods_equal(const struct periods *a, const struct periods *b);
 int64_t periods_get_end_ms(const struct periods *set);
 
 #endif
+
+/* Returns the start of the last period, or 0. */
+int64_t periods_get_last_start_ms(const struct periods *periods);

@@ -659,8 +659,6 @@ void dispatcher_reset_core(struct dispatcher *dispatcher)
     core_init(dispatcher->core, context->self, context->incarnation, context->table, daemon_now());
     core_enable_probe_pace(dispatcher->core);
     core_set_boot_id(dispatcher->core, host_get_boot_id());
-    core_set_last_majority_time(dispatcher->core,
-                                store_alive_ms(storage_store(dispatcher->modules->storage)));
     roll_call_require_member(dispatcher->core,
                              admission_load_excluding_member(dispatcher->modules->admission));
     roll_call_inherit_lease(dispatcher->core, inherited_lease_load(dispatcher->modules->storage));

@@ -693,6 +693,7 @@ static void create_control_modules(struct modules *modules)
     view_set_notifications(modules->view, notifications_get_api_callbacks(modules->notifications));
     modules->uptime_reports =
         uptime_reports_new(context, &(struct uptime_reports_deps){.adopt = modules->adopt,
+                                                                  .raft = modules->raft,
                                                                   .members = modules->members,
                                                                   .storage = modules->storage,
                                                                   .view = modules->view});

@@ -254,7 +254,6 @@ static void dispatch(struct core *core, const struct event *event, struct action
     case EV_APPLIED:
         return;
     case EV_HEARTBEAT:
-        outage_record_heartbeat(core, event);
         beat_receive(core, event->heartbeat, event->now, actions);
         return;
     case EV_ANSWER:
@@ -270,7 +269,6 @@ static void dispatch(struct core *core, const struct event *event, struct action
             core->start_index = event->disk.target;
             voter_assume_requested_promises(core);
             agent_caught_up(core, event->disk.earlier, event->disk.n_earlier);
-            outage_record_adoption(core, event->now);
             tenure_resume_all(core, event->now);
             roll_call_begin(core, event->now);
         }
@@ -285,7 +283,6 @@ static void dispatch(struct core *core, const struct event *event, struct action
         agent_kernel(core, event, actions);
         return;
     case EV_LINKS:
-        outage_record_links(core, event->report, event->now);
         report_copy(&core->agent.report, event->report);
         core->agent.report.leaving |= core->shutdown.has_begun; /* The daemon's report does not have this flag. */
         core->agent.has_report = core->due.vips = true;
@@ -325,15 +322,9 @@ static void dispatch(struct core *core, const struct event *event, struct action
     case EV_TRIAL:
         trial_handle_event(core, event);
         return;
-    case EV_SILENCE:
-        core->service_silences[event->silence.service] = event->silence.state;
-        return;
     case EV_ISOLATION:
         core->is_isolated = event->is_isolated;
         core->due.vips = true;
-        return;
-    case EV_UPTIME:
-        outage_store_report(core, event->uptime);
         return;
     case EV_REACHED:
         core->due.heartbeat = true; /* it may wait for one: the first lease, the admission */
@@ -396,7 +387,6 @@ void core_step(struct core *core, const struct event *event, struct actions *act
     core->request.is_realtime = event->is_realtime;
     core->units.are_starting = event->starts_units;
     core->units.starts = event->unit_starts;
-    unit_starts_note_report(&core->units.start_times, core->run, event->starts_units, &event->unit_starts.pending, now);
     core->due.heartbeat |= core->trial_index != event->trial_index;
     core->trial_index = event->trial_index;
     core->pair.has_two_voters = event->has_two_voters;

@@ -208,30 +208,20 @@ void core_assume_silent(struct core *core, uint64_t nodes);
 bool core_caught_up(const struct core *core);
 /* Returns whether this node's kernel has the address of any VIP. */
 bool core_has_any_address(const struct core *core);
-/* At the start: when an earlier run last had a majority, Unix ms; 0 = never, or not known. */
-void core_set_last_majority_time(struct core *core, int64_t alive_ms);
 /* Whether this node's kernel has connections of services: also of one that was deleted a moment before its VIP. */
 void core_forwards(struct core *core, bool forwards);
-/* Since when the VIP has had no holder, as the leader knows it, Unix ms; 0: it has one, or that is not known. */
-int64_t core_get_unheld_since_ms(const struct core *core, int vip);
-/* The leader's record of a VIP's present outage (docs/design/serving.md). */
-struct outage_state
-{
-    int64_t start_ms;         /* the Unix time since which clients are not served, or 0 */
-    int64_t served_ms;        /* the Unix time at which the last outage ended, or 0 if that is unknown */
-    bool has_outlasted_grace; /* No ordinary move, failover or start of units lasts this long. */
-    bool is_uncertain;        /* This node has no record, or has had a quorum for too short a time to trust it. */
-};
-/* Returns that record. Only the leader has one. */
-struct outage_state core_get_outage_state(const struct core *core, int vip);
+/* Returns the time since the last heartbeat of another node, or 0 if that is unknown. */
+uint64_t core_get_silence_ms(const struct core *core, int node, time_ns now);
+/* Returns whether the heartbeats of all owners arrive, and show a lease and no starting units. */
+bool core_are_owners_steady(const struct core *core, time_ns now);
+/* Returns how long an ordinary failover may take, from the last heartbeat. */
+uint32_t core_get_failover_ms(const struct core *core);
+/* Estimates for how long an unreachable VIP has been so. Only the leader knows that, and others get 0. */
+int64_t core_estimate_unreachable_ms(const struct core *core, int vip, time_ns now);
 /* Returns whether the VIP's owner is returning, and has found that a member serves the VIP in another branch. */
 bool core_is_served_by_other_branch(const struct core *core, int vip);
 /* Returns whether the VIP is not known to have answered any probe, although its owner's own address does. */
 bool core_has_vip_never_answered(const struct core *core, int vip);
-/* Returns what the last EV_SILENCE has said about the service. */
-const struct service_silence *core_get_service_silence(const struct core *core, int service);
-/* Returns whether this node leads, and its last scan has found that the VIP answers on some node. */
-bool core_was_vip_answering(const struct core *core, int vip);
 /* Returns whether a planned move waits for the previous owner, on which the VIP still answers. */
 bool core_answers_on_previous_owner(const struct core *core, int slot, time_ns now);
 /* For how long this node has had no lease, ms; 0: it has one, or never had any. */

@@ -5,7 +5,6 @@
  * safe. */
 
 #include "ownership/core.h"
-#include "ownership/lease/unit_starts.h"
 #include "placement/plan.h"
 #include "table/last_resort.h"
 #include "table/stateless.h"
@@ -33,7 +32,6 @@ struct hearing
     time_ns unserved;  /* since when all that it said was that it has had no ack of a majority for `suspect`; 0 = it is served */
     time_ns returned;  /* likewise, that it returns the promises (V4) */
     time_ns restart_until; /* the end of the grace period of an announced restart, or 0 */
-    struct unit_start_times start_times;
     /* These belong to delay.c: */
     bool has_restarted; /* This node has seen more than one of its processes. */
     time_ns replied_to; /* the send time of this node's newest heartbeat to which it has replied */
@@ -328,7 +326,6 @@ struct core
 
     uint64_t boot_id; /* core_set_boot_id() */
     struct kept_count kept; /* core_set_kept_count() */
-    struct service_silence service_silences[SERVICES_MAX]; /* EV_SILENCE */
     uint64_t trial_index;                                  /* from the last event */
     bool is_isolated;                                      /* EV_ISOLATION */
 
@@ -638,7 +635,6 @@ struct core
         uint64_t stopped[BIT_WORDS]; /* VIP slots whose units are known not to run on this node */
         bool are_starting;           /* from the last event */
         struct unit_starts starts;   /* likewise */
-        struct unit_start_times start_times;
     } units;
 
     struct /* health.c */
@@ -666,15 +662,6 @@ struct core
         time_ns since[VIPS_MAX];   /* when it lost its holder, if this node is to take it; 0: it never had one, or it is not known */
         time_ns silent[NODES_MAX]; /* the last word of a fenced node */
         time_ns lost;              /* when this node's lease ended; 0: it is running */
-        int64_t alone_ms;          /* Unix: it has had neither a lease since then, nor known a leader that had; 0 = it has */
-        time_ns first_leased;      /* when this process first had a lease, or 0 */
-        time_ns lapsed;            /* when its lease last ended, or 0 */
-        time_ns link_lost;         /* when an interface of its VIPs last went down, or 0 */
-        time_ns last_heard[NODES_MAX]; /* each node's last heartbeat before `alone_ms` */
-        uint64_t pair_leased;      /* the nodes that had the lease of a pair at their last heartbeat */
-        time_ns interrupted[NODES_MAX]; /* each node's last heartbeat before it stopped serving under such a lease, or 0 */
-        uint64_t unaffected;       /* the nodes that have kept their lease since `alone_ms` */
-        uint64_t served_by_link[VIPS_MAX / 64]; /* the VIPs that had a holder on the link when the lease returned */
         struct histogram lasted;
     } outage;
 
@@ -794,6 +781,7 @@ struct core
         uint64_t doubts[NODES_MAX]; /* the set of checks that each node doubts */
         struct stopped_servers stopped[NODES_MAX]; /* as each node reports them */
         struct link_holdings link_holdings;
+        bool has_led;                          /* This node has led since another one last did. */
         uint64_t absent_owners;                /* the owners of stateless VIPs that are silent or fenced */
         uint64_t served_in_absence[BIT_WORDS]; /* the VIP slots that they still serve */
         uint64_t extended_run[NODES_MAX]; /* the run of each node for whose restart this node has proposed a longer lease */
@@ -807,65 +795,16 @@ struct core
         struct conflict_item next_steps[CONFLICTS_MAX];
     } dry_run_requests;
 
-    struct /* outage_record.c, and the other files of outage_private.h */
+    struct /* unit_trials.c */
     {
-        uint64_t term; /* the leader's last term with a scan, or 0 if another node has led since */
-        time_ns look_at; /* at the VIPs again */
-        struct vip_outage
-        {
-            /* The times are Unix times. */
-            int64_t start_ms;   /* since when clients are not served, or 0 if they are */
-            int64_t unheld_ms;  /* since when nobody has the VIP, or 0 if somebody has */
-            int64_t lost_ms;    /* when it lost its holder, if the history is yet to get that; or 0 */
-            int64_t held_ms;    /* when it last got a holder again during this outage, or 0 */
-            int64_t down_ms;    /* the last time at which the VIP is known to have been down */
-            int64_t awaited_until_ms; /* Until then, a reported fault lasts although the table does not show it. */
-            uint32_t lag_ms;    /* the estimated time from `start_ms` until a check showed the fault */
-            bool lacked_quorum; /* The outage includes a time without a quorum. */
-            bool began_without_quorum;
-            bool is_presumed;   /* This node had no contact with the owner when the outage is supposed to have begun. */
-            bool is_reported;   /* A node's report has dated the outage, so it gets an event whatever the table has. */
-        } vips[VIPS_MAX];
-        struct ended_outages /* They wait for their events, the oldest first. */
-        {
-            unsigned n;
-            struct ended_outage
-            {
-                struct period period;
-                int64_t lost_ms; /* when the VIP lost its holder, or 0 if it was held all the time */
-                bool lacked_quorum;
-            } items[PERIODS_MAX];
-        } ended[VIPS_MAX];
-        struct reported_uptime
-        {
-            struct uptime uptime;     /* the union of the reports that wait to be applied */
-            int64_t applied_until_ms; /* the end of the earlier ones */
-        } reported[VIPS_MAX];
-        bool has_reports;
-        int64_t reported_loss_ms; /* the start of the time without a quorum that the reports are about */
-        int64_t alone_ms;         /* since when this node had been without a majority when it last got one, or 0 */
-        int64_t served_ms[VIPS_MAX]; /* when each VIP's last outage ended, or 0 */
-        time_ns tracked_since;       /* when this node became the leader, or regained its majority */
-        uint64_t had[BIT_WORDS]; /* VIPs that had a holder: others are not missed */
-        uint16_t back[VIPS_MAX]; /* those that were missed for long, and are held again: to be told */
-        uint32_t n_back;
-        int64_t from_ms, until_ms;
-        bool no_majority;
-        bool was_held;
-        bool is_urgent; /* The end of a recorded outage waits for this event. */
-    } outage_record;
-
-    struct /* serving_watch.c */
-    {
-        uint64_t term;                  /* the leader's term in which the rest was observed */
-        uint64_t faulty[BIT_WORDS];     /* the VIPs that had a fault at the last scan (table/serving.h) */
-        time_ns faulty_since[VIPS_MAX]; /* 0 if the VIP has had no fault since it last served */
+        time_ns scan_at;
+        uint64_t idle_index; /* the last log entry with which a scan has found nothing to watch */
         struct trial
         {
             uint64_t moved;        /* the move that is on trial (table/fallback.h) */
             time_ns running_since; /* 0 while the VIP's units do not run */
-        } trials[VIPS_MAX];
-    } serving;
+        } vips[VIPS_MAX];
+    } unit_trials;
 
     struct unit_failures /* unit_failures.c */
     {

@@ -7,7 +7,6 @@
 #include <stdint.h>
 
 #include "ownership/message.h"
-#include "ownership/uptime.h"
 #include "table/command.h"
 #include "table/limits.h"
 #include "table/table.h"
@@ -48,23 +47,11 @@ enum event_type
     EV_RESET,     /* the connections of a VIP have been reset, as far as they could be */
     EV_TRIAL,     /* the trial of a planned move to this node has failed, or is over */
     EV_UNITS,     /* the state of the systemd units of a VIP has changed on this node */
-    EV_SILENCE,   /* the reports on the silent backends of a service have changed */
     EV_ISOLATION, /* this node has lost both its quorum and the replies of its gateways, or has regained one */
-    EV_UPTIME,    /* a node has reported when it has served VIPs without a quorum (leader only) */
     EV_ARBITER,   /* the result of ACT_ASK_ARBITER, or this node has taken over in another way */
     EV_PRESENCE,  /* the gateway or the other node of a pair has replied to ACT_SOLICIT */
     EV_EPOCH,     /* this node begins a new epoch, or has met another branch of the cluster (enum epoch_news) */
     EV_SHUTDOWN,  /* SIGTERM: give the VIPs away, then ACT_EXIT */
-};
-
-/* What the owners of a service's VIPs report about its backends. Bit i of a set stands for service.vips[i]. */
-struct service_silence
-{
-    uint64_t changed;    /* the log index of the service's definition */
-    int64_t since_ms;    /* the Unix time since which the VIPs in `silent` have had no backend that answers */
-    uint32_t silent;
-    uint32_t unreported; /* This node lacks a current report of the VIP's owner. */
-    uint32_t unproven;   /* The VIP was in `silent`, and its present owner has seen no backend answer yet. */
 };
 
 enum epoch_news
@@ -236,13 +223,7 @@ struct event
             uint16_t vip;
             bool has_failed;
         } trial;
-        struct
-        {
-            uint16_t service;
-            struct service_silence state;
-        } silence;
         bool is_isolated;
-        const struct uptime_report *uptime;
         struct
         {
             const struct asked_vip *list; /* valid until the event was stepped */

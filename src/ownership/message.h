@@ -119,13 +119,6 @@ struct beacon
     bool is_bid; /* Each holder on the link is to answer with a beacon. */
 };
 
-/* Shows a returning leader whether an owner has kept its VIPs meanwhile. It is zero except in a pair. */
-struct lease_history
-{
-    uint32_t leased_s; /* the seconds since the process first had a lease, rounded down */
-    uint32_t lapsed_s; /* the seconds since its lease or a link of its VIPs was last lost, rounded up; 0 if never */
-};
-
 /* From every node to every voter each interval, and at once when one of applied, released, held, lacks, missing changes; then
  * also to the node that waits for it. */
 struct heartbeat
@@ -192,8 +185,9 @@ struct heartbeat
     struct stopped_servers stopped;
     struct stateless_report stateless;
     uint64_t trial_index; /* the earliest move to it that is on trial for its clients (holder/trial.c), or 0 */
-    struct lease_history lease_history;
-    struct lacks dns_mute; /* Only vipd 0.9 sets or reads this. */
+    /* Only vipd 0.9 sets or reads these three. */
+    uint32_t leased_s, lapsed_s;
+    struct lacks dns_mute;
 };
 
 #define ANSWER_REPORTS_MAX 64

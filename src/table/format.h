@@ -32,6 +32,7 @@
  * - A node reports the dead ports of VIPs (serving.md) and a lost gateway (stateless.md), and a VIP can move for either.
  * - The request `clients.report`, the trial of a move in heartbeats, and the refusal for unanswered clients (serving.md).
  * - The record of the last applied document (changes.md), `COMMAND_UNDO`, and the events `undo` and `undo-failed`.
+ * - The request `uptime.report` has a node's whole log of service (serving.md).
  */
 
 #define ARBITER_UNSET_FORMAT 10 /* The setting `arbiter` has `auto` in place of `unset`, and a leader may have chosen the gateway. */
@@ -44,6 +45,7 @@
 #define PROGRAM_DIGESTS_FORMAT 10 /* A node reports only the names of its programs. */
 #define RESULT_LIMITS_FORMAT 10 /* The limits of checks and tracked interfaces count what a change removes. */
 #define RETIRED_SETTINGS_FORMAT 10 /* The retired settings and the state of long leases are stored. */
+#define SERVICE_LOG_FORMAT 10 /* A node logs only the time in which it has no quorum. */
 #define ROLE_BAR_FORMAT 10 /* No server is barred as a stale primary. */
 #define UNDO_FORMAT 10 /* The table has no record of the last applied document. */
 #define ROTATED_KEY_FORMAT 10 /* The cluster key is only in the key file. */

@@ -15,8 +15,7 @@ struct fault
 {
     enum condition_kind kind;
     const char *detail;
-    const struct check_spec *check; /* the one that shows the fault, or NULL */
-    const struct dead_port *port;   /* the one that refuses clients, or NULL */
+    const struct dead_port *port; /* the one that refuses clients, or NULL */
     bool is_role;
 };
 
@@ -54,7 +53,7 @@ static struct fault find_fault_of_weighted_checks(const struct table *table, con
         }
     }
     const struct check_spec *first = &table->checks[__builtin_ctzll(checks)].spec;
-    return (struct fault){.kind = CONDITION_CHECK_FAILS, .detail = first->name, .check = first};
+    return (struct fault){.kind = CONDITION_CHECK_FAILS, .detail = first->name};
 }
 
 static const struct check_spec *find_failing_required_check(const struct table *table, const struct vip *vip,
@@ -93,8 +92,7 @@ static struct fault find_fault_on_owner(const struct table *table, const struct 
     }
     const struct check_spec *check = find_failing_required_check(table, vip, vip->owner);
     if (check != NULL) {
-        return (struct fault){
-            .kind = CONDITION_CHECK_FAILS, .detail = check->name, .check = check, .is_role = check->role};
+        return (struct fault){.kind = CONDITION_CHECK_FAILS, .detail = check->name, .is_role = check->role};
     }
     if (vip->obstacles.conflict.is_persistent) {
         return (struct fault){.kind = CONDITION_ADDRESS_DEFENDED, .detail = ""};
@@ -144,10 +142,7 @@ static struct fault find_fault(const struct table *table, int slot)
             }
             enum condition_kind kind = find_fault_of_service(table, service, vip);
             if (kind != CONDITION_NONE) {
-                return (struct fault){.kind = kind,
-                                      .detail = service->name,
-                                      .check = kind == CONDITION_BACKENDS_FAIL ? &service->check : NULL,
-                                      .is_role = service->check.role};
+                return (struct fault){.kind = kind, .detail = service->name, .is_role = service->check.role};
             }
         }
     }
@@ -195,11 +190,6 @@ static struct check_lag get_lag(const struct check_spec *check)
     }
     return (struct check_lag){.failure_ms = estimate_lag_ms(check, check->fall),
                               .recovery_ms = estimate_lag_ms(check, check->rise)};
-}
-
-struct check_lag serving_get_lag_of_fault(const struct table *table, int slot)
-{
-    return get_lag(find_fault(table, slot).check);
 }
 
 struct check_lag serving_get_lag_on_node(const struct table *table, const struct vip *vip, int node)

@@ -11,6 +11,9 @@
 #define SERVING_GRACE_MS 2000
 /* A planned move may stop units on one node, and start them on another. A restart of units gets as long. */
 #define MOVE_GRACE_MS 10000
+/* systemd calls a simple service active before it has read its configuration, so it must stay up this long.
+ */
+#define UNIT_TRIAL_MS 2000
 
 /* Returns whether the VIP in `slot` would serve no client even while its owner holds it. If so, *ret is the
  * condition, which VIEW_SERVING shows. */
@@ -31,9 +34,6 @@ struct check_lag
     uint32_t failure_ms;
     uint32_t recovery_ms;
 };
-
-/* Returns the lag of the check that shows the VIP's fault, or zeros if no check does. */
-struct check_lag serving_get_lag_of_fault(const struct table *table, int slot);
 
 /* Returns the lag of a required check of the VIP that fails on `node`, or zeros if there is none. */
 struct check_lag serving_get_lag_on_node(const struct table *table, const struct vip *vip, int node);

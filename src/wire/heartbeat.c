@@ -129,8 +129,8 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, stopped.checks),
     UINT(heartbeat, stopped.index),
     PART(heartbeat, stateless, STATELESS_REPORT),
-    UINT(heartbeat, lease_history.leased_s),
-    UINT(heartbeat, lease_history.lapsed_s),
+    UINT(heartbeat, leased_s, .until = 9),
+    UINT(heartbeat, lapsed_s, .until = 9),
     LIST(heartbeat, dns_mute.vips, dns_mute.n, LACKS_MAX, VIP_SLOT_FIELDS, .until = 9),
     UINT(heartbeat, trial_index, .since = DEAD_PORTS_FORMAT),
 #if VIPD_PRETEND_FORMAT

@@ -18,8 +18,7 @@ static struct value *make_periods(struct value_arena *arena, const struct period
 
 static bool is_same_uptime(const struct uptime *a, const struct uptime *b)
 {
-    return periods_equal(&a->served, &b->served) && periods_equal(&a->faulty, &b->faulty) &&
-           a->is_still_faulty == b->is_still_faulty;
+    return periods_equal(&a->served, &b->served) && periods_equal(&a->faulty, &b->faulty);
 }
 
 void uptime_writer_init(struct uptime_writer *writer, struct value_arena *arena, int64_t now_ms)
@@ -40,9 +39,8 @@ static struct value *find_or_add_group(struct uptime_writer *writer, const struc
     }
     struct value *names = value_array(arena);
     value_push(arena, writer->groups,
-               value_row(arena, "served %p, faulty %p, still_faulty %d, vips %p",
-                         make_periods(arena, &uptime->served), make_periods(arena, &uptime->faulty),
-                         uptime->is_still_faulty, names));
+               value_row(arena, "served %p, faulty %p, vips %p", make_periods(arena, &uptime->served),
+                         make_periods(arena, &uptime->faulty), names));
     writer->recent[writer->n_groups % UPTIME_RECENT_GROUPS] = (struct uptime_group){uptime, names};
     writer->n_groups++;
     return names;
@@ -87,7 +85,7 @@ void uptime_value_read(const struct value *root, int64_t now_ms, uptime_callback
     }
     int64_t shift_ms = now_ms != 0 ? now_ms - written_ms : 0;
     FOR_ITEMS(group, value_get(root, "groups")) {
-        struct uptime uptime = {.is_still_faulty = value_get_bool(group, "still_faulty", false)};
+        struct uptime uptime = {0};
         const struct value *names = value_get(group, "vips");
 
         if (read_periods(value_get(group, "served"), shift_ms, &uptime.served) &&

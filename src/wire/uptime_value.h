@@ -4,12 +4,19 @@
 /* Converts the uptimes of VIPs to and from a value, which is both the argument of the request "uptime.report"
  * and the content of a file:
  *
- *     {now_ms, groups: [{served: [from, until, ...], faulty: [...], still_faulty, vips: [name, ...]}]}
+ *     {now_ms, groups: [{served: [from, until, ...], faulty: [...], vips: [name, ...]}]}
  *
  * VIPs with the same uptime share a group. */
 
-#include "ownership/uptime.h"
+#include "base/periods.h"
 #include "wire/value.h"
+
+/* The times are Unix times. In the remaining time, no node is known to have held the VIP. */
+struct uptime
+{
+    struct periods served;
+    struct periods faulty; /* A node has held the VIP, but has not served its clients. */
+};
 
 #define UPTIME_RECENT_GROUPS 16
 

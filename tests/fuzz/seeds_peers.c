@@ -175,7 +175,7 @@ static void report(const char *name, uint8_t links, uint8_t prefixes)
 static void uptimes(void)
 {
     const struct uptime served = {.served = {1, {{1000, 9000}}}};
-    const struct uptime faulty = {.served = {2, {{1000, 2000}, {3000, 4000}}}, .faulty = {1, {{4000, 9000}}}, .is_still_faulty = true};
+    const struct uptime faulty = {.served = {2, {{1000, 2000}, {3000, 4000}}}, .faulty = {1, {{4000, 9000}}}};
     AUTO_ARENA(arena, 1 << 16);
     struct uptime_writer writer;
     void *bytes;

@@ -35,7 +35,6 @@ static void check_group(void *ud, const struct uptime *uptime, const struct valu
     uptime_writer_add(&writer, "web", uptime);
     uptime_value_read(writer.root, NOW_MS, copy_uptime, &copy);
     FUZZ_CHECK(periods_equal(&copy.served, &uptime->served) && periods_equal(&copy.faulty, &uptime->faulty));
-    FUZZ_CHECK(copy.is_still_faulty == uptime->is_still_faulty);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -18,6 +18,7 @@
 #include "api/request/vip_cause.h"
 #include "api/vip/check.h"
 #include "api/vip/clients.h"
+#include "api/vip/service_log.h"
 #include "api/vip/serving.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
@@ -57,6 +58,7 @@ const char *api_format_peer_rejection(const struct api_call *call, int slot)
 int64_t api_get_vip_state_start_ms(const struct api_call *call, int slot, enum vip_state state)
 {
     const struct vip *vip = &call->table->vips[slot];
+    const struct vip_log *log = service_log_get(call->daemon->service_log, call->table, slot);
     int64_t since_ms = vip->moved_ms;
 
     switch (state) {
@@ -65,8 +67,8 @@ int64_t api_get_vip_state_start_ms(const struct api_call *call, int slot, enum v
     case VIP_HELD:
         return MAX(vip->held_ms, since_ms);
     case VIP_UNHELD:
-        if (core_get_unheld_since_ms(call->core, slot) != 0) {
-            return core_get_unheld_since_ms(call->core, slot);
+        if (log->state == LOGGED_NOTHING && log->interrupted_ms != 0) {
+            return MAX(log->interrupted_ms, periods_get_end_ms(&log->uptime.faulty));
         }
         if (obstacles_exist(&vip->obstacles)) {
             return vip_get_obstacle_time_ms(vip);

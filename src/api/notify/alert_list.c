@@ -239,9 +239,7 @@ static struct present_alert *add_alert_with_severity(struct collector *collector
     }
     struct present_alert *item = &collector->list->items[collector->list->n];
     collector->list->n++;
-    *item = (struct present_alert){.alert = alert,
-                                   .delay_ms = rule->delay_s * 1000,
-                                   .vip = problem->kind == ALERT_SUBJECT_VIP ? problem->subject : SLOT_NONE};
+    *item = (struct present_alert){.alert = alert, .delay_ms = rule->delay_s * 1000};
     return item;
 }
 
@@ -309,10 +307,6 @@ static void collect_outages(struct collector *collector, const struct problem_li
         }
         int slot = problem->subject;
         bool is_announced = is_open(table, make_outage_key(table, slot));
-        if (collector->list != NULL) {
-            bitset_assign(collector->list->unserved, slot, true);
-            bitset_assign(collector->list->announced, slot, is_announced);
-        }
         if (!is_announced && !problem->is_confirmed) {
             collector->is_outage_undecided |= !core_is_served_by_other_branch(collector->call->core, slot);
             continue;
@@ -338,29 +332,6 @@ static void collect_outages(struct collector *collector, const struct problem_li
 
 /* ---------------------------------------------------------------- Other problems */
 
-static bool has_vip_paged(const struct table *table, int vip)
-{
-    const struct alert *alert = alerts_find(&table->alerts, make_outage_key(table, vip));
-
-    return alert != NULL && alert_is_announced(alert);
-}
-
-/* Adds the cause of the VIP's outage. It is only a warning if it appears after the page for that outage,
- * because it would be a second page. */
-static void add_cause_of_outage(struct collector *collector, const struct problem *problem, int vip,
-                                const char *text)
-{
-    const struct table *table = collector->call->table;
-    const struct alert critical = describe_problem(table, problem, SEVERITY_CRITICAL);
-    bool may_page = collector->counts != NULL || !has_vip_paged(table, vip);
-
-    if (may_page || alerts_find(&table->alerts, critical.key) != NULL) {
-        add_outage(collector, problem, text);
-    } else {
-        add_alert_with_severity(collector, problem, SEVERITY_WARNING, text);
-    }
-}
-
 /* A conflict is only a warning while clients may be served. Otherwise it waits for its outage. */
 static void add_conflict(struct collector *collector, const struct problem *problem)
 {
@@ -380,8 +351,8 @@ static void add_conflict(struct collector *collector, const struct problem *prob
             collector, problem, SEVERITY_WARNING,
             api_format(call, "%s is a node that has gone on without %s, and serves the VIP", start, owner));
     } else if (bitset_test(collector->outages, problem->subject)) {
-        add_cause_of_outage(collector, problem, problem->subject,
-                            api_format(call, "%s has the address, so %s does not hold it", start, owner));
+        add_outage(collector, problem,
+                   api_format(call, "%s has the address, so %s does not hold it", start, owner));
     }
 }
 
@@ -392,7 +363,7 @@ static void add_failed_service(struct collector *collector, const struct problem
 
     FOR_FIRST(vip, service->vips, service->n_vips) {
         if (bitset_test(collector->outages, *vip)) {
-            add_cause_of_outage(collector, problem, *vip, NULL);
+            add_outage(collector, problem, NULL);
             return;
         }
     }
@@ -470,8 +441,6 @@ void alert_list_collect(const struct api_call *call, struct alert_list *ret)
     };
 
     ret->n = 0;
-    memset(ret->unserved, 0, sizeof ret->unserved);
-    memset(ret->announced, 0, sizeof ret->announced);
     collect_problems(&collector);
     ret->is_outage_undecided = collector.is_outage_undecided;
 }

@@ -16,14 +16,11 @@ struct present_alert
     struct alert alert;
     uint32_t delay_ms; /* The problem must last this long before it is announced. */
     bool is_outage;    /* The alert is an outage, or the cause of one. */
-    int vip;           /* the slot of that outage's VIP, or SLOT_NONE if it has several */
 };
 
 struct alert_list
 {
-    bool is_outage_undecided;          /* A VIP is not served, and it is too early to call that an outage. */
-    uint64_t unserved[VIPS_MAX / 64];  /* the enabled VIPs that are not served, even within their grace */
-    uint64_t announced[VIPS_MAX / 64]; /* those of them whose outage has an open alert */
+    bool is_outage_undecided; /* A VIP is not served, and it is too early to call that an outage. */
     uint32_t n;
     struct present_alert items[ALERTS_MAX];
 };

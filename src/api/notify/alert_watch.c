@@ -3,14 +3,12 @@
 #include "api/notify/alert_watch.h"
 
 #include "api/notify/alert_rules.h"
+#include "api/vip/service_log.h"
 #include "wire/value.h"
 
 /* A new leader lacks the nodes' reports, and VIPs need a moment to return with the quorum. */
 #define NEW_LEADER_MS 5000
 #define MISSING_MS 2000 /* A problem has ended when it has been missing for this long. */
-/* An outage that lasts this long after the return of the quorum is a new fault, and gets a page of its own.
- */
-#define INHERITED_OUTAGE_MS 90000
 
 void alert_watch_reset(struct alert_watch *watch)
 {
@@ -119,8 +117,12 @@ static int64_t find_end_ms(const struct api_view *view, const struct alert *stor
 {
     bool is_outage = alert_rules_get(problem_cause_from_string(stored->cause))->source == ALERT_SOURCE_OUTAGE;
     int vip = is_outage ? table_vip_by_name(view->table, stored->subject) : SLOT_NONE;
-    int64_t served_ms = vip != SLOT_NONE ? core_get_outage_state(view->core, vip).served_ms : 0;
 
+    if (vip == SLOT_NONE) {
+        return last_seen_ms;
+    }
+    int64_t served_ms =
+        service_log_get_recovery_ms(service_log_get(view->daemon->service_log, view->table, vip));
     return served_ms > stored->since_ms ? MIN(served_ms, last_seen_ms) : last_seen_ms;
 }
 
@@ -145,50 +147,19 @@ static void end_if_gone(struct alert_watch *watch, const struct api_view *view, 
     }
 }
 
-static void update_inherited_outages(struct alert_watch *watch, bool is_first_scan, uint64_t now_ms)
-{
-    const struct alert_list *present = &watch->present;
-    bool has_expired = now_ms >= watch->started_ms + INHERITED_OUTAGE_MS;
-
-    watch->has_inherited_outage = false;
-    for (size_t i = 0; i < LENGTH(watch->inherited); i++) {
-        if (is_first_scan) {
-            watch->inherited[i] = ~present->announced[i];
-        }
-        /* A fault that a node has had without a quorum needs a moment to reach the table. */
-        if (!is_leader_new(watch, now_ms)) {
-            watch->inherited[i] &= has_expired ? 0 : present->unserved[i];
-        }
-        watch->has_inherited_outage |= watch->inherited[i] != 0;
-    }
-}
-
-static bool is_about_inherited_outage(const struct alert_watch *watch, const struct present_alert *item)
-{
-    if (!item->is_outage) {
-        return false;
-    }
-    return item->vip != SLOT_NONE ? bitset_test(watch->inherited, item->vip) : watch->has_inherited_outage;
-}
-
 void alert_watch_scan(struct alert_watch *watch, const struct api_view *view)
 {
     AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
     const struct api_call call = API_INTERNAL_CALL(view, &arena);
     uint64_t now_ms = view->now / MS;
-    bool is_first_scan = watch->started_ms == 0;
 
-    if (is_first_scan) {
+    if (watch->started_ms == 0) {
         watch->started_ms = now_ms;
     }
     watch->n_changes = 0;
     alert_list_collect(&call, &watch->present);
     watch->is_outage_undecided = watch->present.is_outage_undecided;
-    update_inherited_outages(watch, is_first_scan, now_ms);
     FOR_FIRST(item, watch->present.items, watch->present.n) {
-        if (is_about_inherited_outage(watch, item)) {
-            item->alert.receivers &= (uint16_t)~watch->paged_receivers;
-        }
         note_present_alert(watch, view, item);
     }
     if (value_failed(&arena)) {

@@ -21,16 +21,9 @@ struct alert_watch
     uint32_t n_watched;
     struct watched_alert watched[2 * ALERTS_MAX];
     struct alert_list present;
-    /* the VIPs that have been down, without an alert, since the leader's first seconds */
-    uint64_t inherited[VIPS_MAX / 64];
-
-    /* The caller sets this to the receivers that have an open page about a lost quorum. They get no second
-     * one about an inherited outage. */
-    uint16_t paged_receivers;
 
     /* These members are the result of the last scan. */
-    bool is_outage_undecided;  /* A VIP is not served, and may soon get an alert. */
-    bool has_inherited_outage; /* The open pages about a lost quorum must stay open. */
+    bool is_outage_undecided; /* A VIP is not served, and may soon get an alert. */
     uint32_t n_changes;
     struct alert changes[ALERTS_MAX]; /* for a COMMAND_DELIVERY */
 };

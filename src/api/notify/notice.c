@@ -597,16 +597,6 @@ bool notice_find_vips_in_doubt(const struct api_view *view, const struct answere
     return has_any;
 }
 
-static bool has_any_vip(const uint64_t *vips)
-{
-    for (size_t i = 0; vips != NULL && i < VIPS_MAX / 64; i++) {
-        if (vips[i] != 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void name_doubted_vips(struct notice *notice, const uint64_t *doubted)
 {
     const struct table *table = notice->view->table;
@@ -672,11 +662,6 @@ struct notice *notice_compose_quorum_message(const struct api_view *view, const 
     } else if (message->is_over) {
         TEXT_PRINT(notice->title, "[%s] resolved: node %s has a quorum again", cluster, node);
         buffer_append(&notice->text, "  The node has a quorum\n");
-    } else if (message->severity == SEVERITY_WARNING && has_any_vip(message->doubted_vips)) {
-        TEXT_PRINT(notice->title, "[%s] node %s has no quorum, during an outage that has been reported",
-                   cluster, node);
-        name_doubted_vips(notice, message->doubted_vips);
-        write_current_problems(notice, &notice->text);
     } else if (message->severity == SEVERITY_WARNING) {
         TEXT_PRINT(notice->title, "[%s] node %s has no quorum, but all VIPs are served", cluster, node);
         write_current_problems(notice, &notice->text);
@@ -689,15 +674,14 @@ struct notice *notice_compose_quorum_message(const struct api_view *view, const 
     return notice;
 }
 
-struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver,
-                                         uint64_t reporters)
+struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver)
 {
     struct notice *notice = allocate_notice(view, receiver);
 
     if (notice == NULL) {
         return NULL;
     }
-    notice_collect_open_alerts(notice, reporters);
+    notice_collect_open_alerts(notice);
     if (notice->n_items == 0 && notice->n_alerts == 0 && notice->cleared_nodes == 0 &&
         notice->n_quorum_nodes == 0) {
         free(notice);

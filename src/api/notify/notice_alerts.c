@@ -198,15 +198,12 @@ static bool has_quorum_returned_lately(const struct api_view *view)
 }
 
 /* Only the node that has reported a lost quorum knows of its alert, and it may never run again. */
-static void collect_possible_reporters_of_quorum(struct notice *notice, uint64_t reporters)
+static void collect_possible_reporters_of_quorum(struct notice *notice)
 {
     const struct api_view *view = notice->view;
     bool has_returned = has_quorum_returned_lately(view);
 
     FOR_EACH_NODE(slot, node, view->table) {
-        if (has_bit(reporters, slot)) {
-            continue;
-        }
         if (has_returned || !standing_has_heard_node(view->core, slot)) {
             notice->quorum_nodes[notice->n_quorum_nodes] = node->name;
             notice->n_quorum_nodes++;
@@ -226,7 +223,7 @@ static void collect_possible_reporters_of_quorum(struct notice *notice, uint64_t
     }
 }
 
-void notice_collect_open_alerts(struct notice *notice, uint64_t reporters)
+void notice_collect_open_alerts(struct notice *notice)
 {
     const struct alerts *alerts = &notice->view->table->alerts;
     int slot = get_receiver_slot(notice);
@@ -235,7 +232,7 @@ void notice_collect_open_alerts(struct notice *notice, uint64_t reporters)
         return;
     }
     notice->cleared_nodes = find_nodes_with_lost_alerts(notice->view);
-    collect_possible_reporters_of_quorum(notice, reporters);
+    collect_possible_reporters_of_quorum(notice);
     for (int severity = SEVERITY_CRITICAL; severity >= SEVERITY_WARNING; severity--) {
         FOR_FIRST(alert, alerts->items, alerts->n) {
             if (alert->severity == (enum severity)severity && alert->ended_ms == 0 &&

@@ -9,7 +9,7 @@
 void notice_collect_alerts(struct notice *notice);
 
 /* Adds the open alerts that the receiver has been sent, and sets `cleared_nodes`. */
-void notice_collect_open_alerts(struct notice *notice, uint64_t reporters);
+void notice_collect_open_alerts(struct notice *notice);
 
 /* Returns an alert that the receiver has got together with those that the message ends, and that is still
  * open. Returns NULL if there is none. */

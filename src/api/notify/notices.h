@@ -89,10 +89,8 @@ struct delivery_item notice_plan_message(const struct api_view *view, int slot);
 struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver);
 
 /* Composes a message for Alertmanager that repeats the firing alerts. Returns NULL if there is none, or if
- * memory ran out. The caller frees the message. The nodes in the set `reporters` resolve their own lost
- * quorum. */
-struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver,
-                                         uint64_t reporters);
+ * memory ran out. The caller frees the message. */
+struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver);
 
 /* Composes the resolution of one incident whose alerts are no longer in the table. The result is as for
  * notice_compose_message(), and also points to the alerts. */

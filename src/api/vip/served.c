@@ -6,16 +6,16 @@
 #include "api/request/link_holder.h"
 #include "api/service/service_report.h"
 #include "api/vip/bgp.h"
-#include "ownership/lease/unit_starts.h"
+#include "api/vip/service_log.h"
 #include "table/bgp.h"
 #include "table/dead_ports.h"
 #include "table/service_pool.h"
 #include "table/serving.h"
+#include "table/units.h"
 
 /* A VIP that is not served has an outage after these times. */
 #define UNHELD_GRACE_MS 5000   /* A failover with the slowest timing is over by then. */
 #define NEW_VIP_GRACE_MS 60000 /* A VIP that is being set up has no clients yet. */
-#define CLOCK_JITTER_MS 1000
 
 static bool has_only_silent_backends(const struct api_call *call, int service, int vip)
 {
@@ -237,142 +237,116 @@ bool api_find_serving_fault(const struct api_call *call, int slot, struct condit
     return find_reported_fault(call, slot, has_only_silent_backends, CONDITION_BACKENDS_SILENT, ret);
 }
 
-/* A start in the future shows that a clock is wrong, which must not hide an outage. */
-static struct served judge_by_duration(const struct api_call *call, enum served_state state, int64_t since_ms,
-                                       int64_t grace_ms)
+static enum served_state judge_held_vip(const struct api_call *call, const struct served_scan *scan, int slot)
 {
-    int64_t now_ms = call->view->wall_ms;
-    bool has_lasted = since_ms <= now_ms - grace_ms || since_ms > now_ms + CLOCK_JITTER_MS;
-
-    return (struct served){.state = state, .is_outage = has_lasted, .since_ms = since_ms};
-}
-
-static int64_t get_move_grace_ms(const struct vip *vip)
-{
-    return vip->reason == REASON_NEW ? NEW_VIP_GRACE_MS : MOVE_GRACE_MS;
-}
-
-/* Units also start without a move, for example after `systemctl restart`. They then get the grace of a move,
- * which counts from when they stopped serving. */
-static struct served judge_starting_units(const struct api_call *call, int slot, enum served_state state)
-{
-    const struct vip *vip = &call->table->vips[slot];
-    time_ns started = unit_starts_get_time(call->core, slot);
-    int64_t since_ms = vip->moved_ms;
-
-    if (started != 0) {
-        since_ms = MAX(since_ms, call->view->wall_ms - (int64_t)((MAX(call->now, started) - started) / MS));
-    }
-    struct served served = judge_by_duration(call, state, since_ms, MOVE_GRACE_MS);
-    if (!judge_by_duration(call, state, vip->moved_ms, get_move_grace_ms(vip)).is_outage) {
-        served.is_outage = false; /* A new VIP has a longer grace. */
-    }
-    return served;
-}
-
-/* The leader records a fault once a move would have mended it. Where it cannot, the fault counts at once. */
-static struct served judge_faulty_vip(const struct api_call *call, int slot, const struct condition *fault)
-{
-    const struct vip *vip = &call->table->vips[slot];
-    bool is_recordable = api_has_quorum(call->view);
-
-    if (vip->unserved_since_ms == 0 && is_recordable && fault->kind == CONDITION_UNITS_STARTING) {
-        return judge_starting_units(call, slot, SERVED_FAULTY);
-    }
-    return (struct served){.state = SERVED_FAULTY,
-                           .is_outage = vip->unserved_since_ms != 0 || !is_recordable,
-                           .since_ms = vip->unserved_since_ms};
-}
-
-static struct served judge_held_vip(const struct api_call *call, const struct served_scan *scan, int slot)
-{
-    const struct vip *vip = &call->table->vips[slot];
     bool is_suspect = scan == NULL || bitset_test(scan->suspects, slot);
     struct condition fault;
     enum reach why;
 
     if (is_suspect && api_find_serving_fault(call, slot, &fault)) {
-        return judge_faulty_vip(call, slot, &fault);
+        return SERVED_FAULTY;
     }
     if (api_get_link_holder(call->view, slot) != SLOT_NONE) {
-        return (struct served){.state = SERVED_YES};
+        return SERVED_YES;
     }
     if (core_get_vip_reachability(call->core, slot, &why) == REACHED_NO) {
-        return (struct served){.state = SERVED_UNREACHABLE,
-                               .is_outage = vip->silence != 0 || vip->unserved_since_ms != 0,
-                               .since_ms = vip->unserved_since_ms};
+        return SERVED_UNREACHABLE;
     }
     if (core_units_are_starting(call->core, slot)) {
-        return judge_starting_units(call, slot, SERVED_STARTING);
+        return SERVED_STARTING;
     }
-    if (vip->unserved_since_ms != 0 && api_has_quorum(call->view)) {
-        return (struct served){
-            .state = SERVED_RECOVERING, .is_outage = true, .since_ms = vip->unserved_since_ms};
-    }
-    return (struct served){.state = SERVED_YES};
+    bool is_recorded = call->table->vips[slot].unserved_since_ms != 0 && api_has_quorum(call->view);
+    return is_recorded ? SERVED_RECOVERING : SERVED_YES;
 }
 
-static struct served judge_vip_without_holder(const struct api_call *call, int slot, enum served_state state)
+/* A planned move leaves the address on the previous owner for a while. Units stop in that time, but only
+ * after a before-release hook. */
+static bool is_served_by_previous_owner(const struct api_call *call, int slot)
 {
     const struct vip *vip = &call->table->vips[slot];
-    int64_t since_ms = core_get_unheld_since_ms(call->core, slot);
 
-    if (core_is_served_by_other_branch(call->core, slot)) {
-        return (struct served){.state = SERVED_UNKNOWN};
+    if (vip->unserved_since_ms != 0 || !core_answers_on_previous_owner(call->core, slot, call->now)) {
+        return false;
     }
-    if (vip->unserved_since_ms != 0) {
-        return (struct served){.state = state, .is_outage = true, .since_ms = vip->unserved_since_ms};
+    if (service_log_get(call->daemon->service_log, call->table, slot)->state != LOGGED_SERVED) {
+        return false;
     }
-    if (core_get_outage_state(call->core, slot).is_uncertain && (since_ms != 0 || vip->owner != SLOT_NONE)) {
-        return (struct served){.state = state}; /* Only a VIP without an owner is down since its last move. */
-    }
-    if (core_was_vip_answering(call->core, slot)) {
-        bool still_answers = core_answers_on_previous_owner(call->core, slot, call->now);
-
-        return (struct served){.state = still_answers ? SERVED_YES : state};
-    }
-    if (since_ms != 0) {
-        return judge_by_duration(call, state, since_ms,
-                                 state == SERVED_UNHELD ? UNHELD_GRACE_MS : MOVE_GRACE_MS);
-    }
-    return judge_by_duration(call, state, vip->moved_ms,
-                             state == SERVED_UNHELD ? UNHELD_GRACE_MS : get_move_grace_ms(vip));
+    return !units_follow_vip(call->table, vip) || table_hook(call->table, vip, HOOK_BEFORE_RELEASE) != NULL;
 }
 
-static struct served judge_present_state(const struct api_call *call, const struct served_scan *scan,
-                                         int slot)
+/* The table learns that only if the node still reaches a quorum. */
+static bool has_just_lost_own_link(const struct api_call *call, int slot)
+{
+    const struct vip *vip = &call->table->vips[slot];
+
+    if (!api_has_quorum(call->view) || call->table->nodes[vip->owner].id != call->daemon->id) {
+        return false;
+    }
+    const struct report *report = core_report(call->core);
+    const struct link *link = links_find(report->links, report->n_links, vip);
+    return link != NULL && !link->up;
+}
+
+static enum served_state judge_state(const struct api_call *call, const struct served_scan *scan, int slot)
 {
     if (!call->table->vips[slot].settings.enabled) {
-        return (struct served){.state = SERVED_DISABLED};
+        return SERVED_DISABLED;
     }
-    if (api_get_link_holder(call->view, slot) != SLOT_NONE) {
+    enum vip_state state = notice_get_vip_state(call->view, slot);
+    if (state == VIP_HELD && has_just_lost_own_link(call, slot)) {
+        return SERVED_MOVING;
+    }
+    if (state == VIP_HELD || api_get_link_holder(call->view, slot) != SLOT_NONE) {
         return judge_held_vip(call, scan, slot);
     }
-    switch (notice_get_vip_state(call->view, slot)) {
-    case VIP_HELD:
-        return judge_held_vip(call, scan, slot);
-    case VIP_MOVING:
-    case VIP_ATTACHING:
-        return judge_vip_without_holder(call, slot, SERVED_MOVING);
-    case VIP_UNKNOWN:
-        return (struct served){.state = SERVED_UNKNOWN};
-    case VIP_UNHELD:
-    case VIP_DISABLED:
-        break;
+    if (state == VIP_UNKNOWN || core_is_served_by_other_branch(call->core, slot)) {
+        return SERVED_UNKNOWN;
     }
-    return judge_vip_without_holder(call, slot, SERVED_UNHELD);
+    if (is_served_by_previous_owner(call, slot)) {
+        return SERVED_YES;
+    }
+    return state == VIP_MOVING || state == VIP_ATTACHING ? SERVED_MOVING : SERVED_UNHELD;
+}
+
+/* The leader records a fault once a move would have mended it. Where it cannot, the fault counts at once. */
+static bool is_outage(const struct api_call *call, int slot, enum served_state state,
+                      const struct vip_log *log)
+{
+    const struct vip *vip = &call->table->vips[slot];
+    int64_t grace_ms = MOVE_GRACE_MS;
+
+    if (state == SERVED_UNKNOWN) {
+        return false;
+    }
+    if (vip->unserved_since_ms != 0 || (state == SERVED_FAULTY && !api_has_quorum(call->view)) ||
+        (state == SERVED_UNREACHABLE && vip->silence != 0)) {
+        return true;
+    }
+    if (state == SERVED_UNHELD) {
+        grace_ms = UNHELD_GRACE_MS;
+    } else if (vip->reason == REASON_NEW && log->uptime.served.n == 0 &&
+               (log->fault == CONDITION_NONE || log->fault == CONDITION_UNITS_STARTING)) {
+        grace_ms = NEW_VIP_GRACE_MS;
+    }
+    return log->interrupted_ms != 0 && call->view->wall_ms >= log->interrupted_ms + grace_ms;
 }
 
 struct served api_judge_served(const struct api_call *call, const struct served_scan *scan, int slot)
 {
-    const struct outage_state outage = core_get_outage_state(call->core, slot);
-    struct served served = judge_present_state(call, scan, slot);
+    const struct vip *vip = &call->table->vips[slot];
+    struct served served = {.state = judge_state(call, scan, slot)};
 
-    if (served.state == SERVED_YES || served.state == SERVED_DISABLED || outage.start_ms == 0) {
+    if (served.state == SERVED_YES || served.state == SERVED_DISABLED) {
         return served;
     }
-    served.since_ms = outage.start_ms;
-    served.is_outage |= outage.has_outlasted_grace && served.state != SERVED_UNKNOWN;
+    const struct vip_log *log = service_log_get(call->daemon->service_log, call->table, slot);
+    served.is_outage = is_outage(call, slot, served.state, log);
+    if (vip->unserved_since_ms != 0) {
+        served.since_ms = vip->unserved_since_ms;
+    } else if (log->interrupted_ms != 0) {
+        served.since_ms =
+            log->uptime.served.n > 0 ? periods_get_end_ms(&log->uptime.served) : log->interrupted_ms;
+    }
     return served;
 }
 

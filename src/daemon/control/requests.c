@@ -101,7 +101,7 @@ static void receive_report(struct requests *r, struct call *call)
     } else if (call_is(call, "clients.report")) {
         client_reports_receive(r->deps.client_reports, call->from, call->request.args);
     } else if (call_is(call, "uptime.report")) {
-        uptime_reports_receive(r->deps.uptime_reports, call->request.args);
+        uptime_reports_receive(r->deps.uptime_reports, call->from, call->request.args);
     } else {
         backends_report_receive(r->deps.backends_report, call->from, &call->request);
     }

@@ -11,7 +11,6 @@
 #include "daemon/notify/notification_program.h"
 #include "daemon/notify/notification_relay.h"
 #include "daemon/notify/owed_resolutions.h"
-#include "daemon/notify/page_handover.h"
 #include "daemon/notify/quorum_alert.h"
 #include "daemon/programs/hooks.h"
 
@@ -98,7 +97,6 @@ struct notifications
     const struct members *members;
     struct view_source *view;
     struct quorum_alert *quorum_alert;
-    struct page_handover *handover;
     struct owed_resolutions *owed_resolutions;
     struct notification_relay *relay;
     uint64_t next_poll_ms;
@@ -154,8 +152,6 @@ static void count_awaited_scan(struct notifications *notifications, bool has_cha
 static void stop_watching_alerts(struct notifications *notifications)
 {
     count_awaited_scan(notifications, false);
-    /* The next leader's first scan shows whether the outage is over. */
-    page_handover_set_outage_over(notifications->handover, false);
     if (notifications->watch != NULL) {
         alert_watch_reset(notifications->watch);
     }
@@ -187,12 +183,10 @@ static bool poll_alerts(struct notifications *notifications, uint64_t now_ms)
     struct alert_watch *watch = notifications->watch;
     struct api_view view = view_make_with_diagnostics(notifications->view, false);
 
-    watch->paged_receivers = page_handover_get_paged_receivers(notifications->handover);
     alert_watch_scan(watch, &view);
-    page_handover_set_outage_over(notifications->handover, !watch->has_inherited_outage);
     count_awaited_scan(notifications, watch->n_changes > 0);
 
-    uint16_t paged = page_handover_take_new_receivers(notifications->handover);
+    uint16_t paged = quorum_alert_take_paged_receivers(notifications->quorum_alert);
     if (watch->n_changes > 0 || paged != 0) {
         const struct command command = {
             .type = COMMAND_DELIVERY,
@@ -508,8 +502,7 @@ static bool repeat_firing_alerts(struct receiver_state *state, uint64_t now_ms)
     state->next_repetition_ms = now_ms + REPEAT_ALERTS_MS;
 
     struct api_view view = view_make(notifications->view, false);
-    AUTO_FREE struct notice *notice = notice_compose_repetition(
-        &view, get_receiver(state), page_handover_get_reporters(notifications->handover, get_slot(state)));
+    AUTO_FREE struct notice *notice = notice_compose_repetition(&view, get_receiver(state));
     if (notice != NULL) {
         const struct notification_job job = {.notice = notice, .notify_path = notifications->notify_path};
 
@@ -713,7 +706,6 @@ void notifications_receive_report(struct notifications *notifications, uint64_t 
     int slot = table_receiver_by_name(table, value_get_string(request->args, "name", undelivered));
 
     if (quorum_alert_receive_report(notifications->quorum_alert, request->args) ||
-        page_handover_receive_report(notifications->handover, from, request->args) ||
         notification_relay_receive_report(notifications->relay, from, request->args)) {
         return;
     }
@@ -806,16 +798,14 @@ struct notifications *notifications_new(const struct context *context, struct ra
                                         const struct members *members, struct storage *storage,
                                         struct view_source *view, struct holder_survey *survey)
 {
-    struct page_handover *handover = page_handover_new(context, members);
     const struct quorum_alert_deps deps = {
-        .members = members, .storage = storage, .view = view, .survey = survey, .handover = handover};
+        .members = members, .storage = storage, .view = view, .survey = survey};
     struct notifications *notifications = daemon_alloc(sizeof *notifications);
 
     notifications->context = context;
     notifications->raft = raft;
     notifications->members = members;
     notifications->view = view;
-    notifications->handover = handover;
     FOR_ALL(state, notifications->receivers) {
         state->notifications = notifications;
     }
@@ -831,7 +821,6 @@ struct notifications *notifications_new(const struct context *context, struct ra
 void notifications_free(struct notifications *notifications)
 {
     quorum_alert_free(notifications->quorum_alert);
-    page_handover_free(notifications->handover);
     owed_resolutions_free(notifications->owed_resolutions);
     notification_relay_free(notifications->relay);
     free(notifications->watch);

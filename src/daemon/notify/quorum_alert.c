@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api/notify/open_pages.h"
 #include "base/backoff.h"
 #include "base/periods.h"
 #include "daemon/cluster/forward.h"
@@ -40,9 +39,8 @@ struct alert_delivery
     /* These messages may have arrived, and have not been resolved. */
     bool has_warned;
     bool has_paged;
-    bool is_page_doubtful;   /* The only page was abandoned, so it must not replace a page of the leader. */
-    enum severity delivered; /* that of the last message about this loss, or SEVERITY_INFO */
-    uint32_t n_doubted;      /* the value of `doubted.n_ever` at the last critical message */
+    enum severity delivered;       /* that of the last message about this loss, or SEVERITY_INFO */
+    uint32_t n_doubted;            /* the value of `doubted.n_ever` at the last critical message */
     uint32_t n_doubted_in_message; /* the same for `message` */
     uint32_t n_recoveries;         /* the resolutions that were sent without a quorum */
     uint32_t n_pages;              /* the critical messages about this loss */
@@ -67,7 +65,6 @@ struct quorum_alert
     struct storage *storage;
     struct view_source *view;
     struct holder_survey *survey;
-    struct page_handover *handover;
     const char *notify_path;
     uint64_t next_poll_ms;
     uint64_t lost_ms; /* since when this node has had neither a quorum nor a leader, or 0 */
@@ -76,6 +73,8 @@ struct quorum_alert
     uint32_t n_connected;    /* members */
     uint64_t returned_ms;    /* when a return or a pause last postponed the message, or 0 */
     bool has_lacked_link;    /* The interface with this node's address was down at the last poll. */
+    uint16_t paged;          /* for quorum_alert_take_paged_receivers() */
+    uint64_t quorum_ms;      /* since when this node has had a quorum, or 0 */
     bool has_loaded;         /* The store has been read. */
     uint64_t stored;         /* the value of STORE_KEY */
     struct doubted_vips doubted;
@@ -93,7 +92,6 @@ struct quorum_alert *quorum_alert_new(const struct context *context, const struc
     alert->storage = deps->storage;
     alert->view = deps->view;
     alert->survey = deps->survey;
-    alert->handover = deps->handover;
     alert->notify_path = notify_path;
     return alert;
 }
@@ -157,8 +155,6 @@ static void abandon_announcements(struct quorum_alert *alert)
         if (delivery->child != NULL && !delivery->message.is_over) {
             child_abandon(delivery->child);
             delivery->child = NULL;
-            delivery->is_page_doubtful |=
-                !delivery->has_paged && delivery->message.severity == SEVERITY_CRITICAL;
             note_possible_arrival(delivery);
         }
     }
@@ -186,7 +182,6 @@ static void on_program_ended(void *ud, const struct child_result *result)
     if (delivery->message.is_over) {
         delivery->has_warned = false;
         delivery->has_paged = false;
-        delivery->is_page_doubtful = false;
         delivery->delivered = SEVERITY_INFO;
         delivery->n_pages = 0;
         delivery->n_recoveries = delivery->message.lacks_quorum ? delivery->n_recoveries + 1 : 0;
@@ -195,7 +190,6 @@ static void on_program_ended(void *ud, const struct child_result *result)
         delivery->delivered = delivery->message.severity;
         delivery->n_doubted = delivery->n_doubted_in_message;
         if (delivery->delivered == SEVERITY_CRITICAL) {
-            delivery->is_page_doubtful = false;
             delivery->n_pages++;
             delivery->next_attempt_ms = daemon_now_ms() + UPDATE_INTERVAL_MS;
         }
@@ -266,8 +260,7 @@ static void report_delivery(struct quorum_alert *alert, const struct table *tabl
     struct alert_delivery *delivery = &alert->deliveries[receiver];
     bool is_first_attempt = delivery->child != NULL && delivery->n_failures == 0;
 
-    if ((delivery->delivered == SEVERITY_INFO && !is_first_attempt) ||
-        daemon_now_ms() < delivery->next_report_ms) {
+    if ((!awaits_resolution(delivery) && !is_first_attempt) || daemon_now_ms() < delivery->next_report_ms) {
         return;
     }
     delivery->next_report_ms = daemon_now_ms() + REPORT_INTERVAL_MS;
@@ -289,6 +282,9 @@ bool quorum_alert_receive_report(struct quorum_alert *alert, const struct value 
 
     if (receiver >= RECEIVERS_MAX) {
         return false;
+    }
+    if (daemon_now_ms() >= alert->reports[receiver].expires_ms) {
+        alert->paged |= (uint16_t)(1u << receiver);
     }
     alert->reports[receiver] = (struct alert_report){
         .created_index = value_get_uint(args, "alerted_index", 0),
@@ -331,22 +327,36 @@ static uint16_t find_paged_receivers(const struct quorum_alert *alert)
     uint16_t receivers = 0;
 
     for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
-        if (alert->deliveries[slot].has_paged && !alert->deliveries[slot].is_page_doubtful) {
+        if (alert->deliveries[slot].has_paged) {
             receivers |= (uint16_t)(1u << slot);
         }
     }
     return receivers;
 }
 
-static void send_next_resolution(struct quorum_alert *alert)
+uint16_t quorum_alert_take_paged_receivers(struct quorum_alert *alert)
 {
-    uint16_t paged = find_paged_receivers(alert);
-    uint16_t kept_open = page_handover_report_pages(alert->handover, paged) ? paged : 0;
+    uint16_t paged = alert->paged;
 
+    alert->paged = 0;
+    return paged;
+}
+
+/* A page lasts until the leader has had the time to page for the VIPs that are still down. */
+static void send_next_resolution(struct quorum_alert *alert, uint64_t now_ms)
+{
+    if (alert->quorum_ms == 0) {
+        alert->quorum_ms = now_ms;
+        alert->paged |= find_paged_receivers(alert);
+    }
     for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
         struct alert_delivery *delivery = find_idle_delivery(alert, alert->context->table, slot);
 
-        if (delivery == NULL || has_bit(kept_open, slot)) {
+        if (delivery == NULL) {
+            continue;
+        }
+        if (delivery->has_paged && now_ms < alert->quorum_ms + BRIEF_QUORUM_MS) {
+            report_delivery(alert, alert->context->table, slot);
             continue;
         }
         if (!delivery->message.is_over || !awaits_resolution(delivery)) {
@@ -378,7 +388,6 @@ static enum quorum_action decide_message(const struct quorum_alert *alert, const
     const struct alert_delivery *delivery = &alert->deliveries[slot];
     const struct quorum_receiver receiver = {
         .min_severity = table->receivers[slot].severity,
-        .has_leader_paged = open_pages_cover_vips(table, slot, alert->doubted.current),
         .has_paged = delivery->has_paged,
         .delivered = delivery->delivered,
         .n_doubted = delivery->n_doubted,
@@ -519,9 +528,9 @@ static uint64_t get_carried_ms(const struct quorum_alert *alert, uint64_t now_ms
 static void begin_loss(struct quorum_alert *alert, uint64_t now_ms)
 {
     alert->lost_ms = now_ms - get_carried_ms(alert, now_ms);
+    alert->quorum_ms = 0;
     alert->n_connected = UINT32_MAX;
     alert->has_lacked_link = false;
-    page_handover_reset(alert->handover);
 
     /* An open page about the previous loss covers this one. */
     bool is_page_open = find_paged_receivers(alert) != 0;
@@ -573,7 +582,7 @@ void quorum_alert_poll(struct quorum_alert *alert)
     if (core_has_quorum(context->core, daemon_now())) {
         end_loss(alert, now_ms);
         abandon_announcements(alert);
-        send_next_resolution(alert);
+        send_next_resolution(alert, now_ms);
     } else if (core_leader(context->core) != 0) {
         end_loss(alert, now_ms); /* The leader reports what is wrong with this node. */
     } else if (alert->lost_ms == 0) {

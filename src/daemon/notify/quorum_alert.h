@@ -5,7 +5,6 @@
  * the first one, and no log can record it, so the node's own store notes which receivers await the second. */
 
 #include "daemon/notify/holder_survey.h"
-#include "daemon/notify/page_handover.h"
 #include "daemon/view/view.h"
 
 struct quorum_alert;
@@ -16,7 +15,6 @@ struct quorum_alert_deps
     struct storage *storage;
     struct view_source *view;
     struct holder_survey *survey;
-    struct page_handover *handover;
 };
 
 /* `notify_path` is the path of vipd-notify, and must outlive the module. */
@@ -32,6 +30,9 @@ void quorum_alert_resolve_before_leaving(struct quorum_alert *alert);
 
 /* Sends at most one message that is due. It may be called in every iteration of the event loop. */
 void quorum_alert_poll(struct quorum_alert *alert);
+
+/* Returns the receivers to which any node has reported a lost quorum since the last call. */
+uint16_t quorum_alert_take_paged_receivers(struct quorum_alert *alert);
 
 /* Records a "notify.report" in which another node says that it has alerted a receiver. Returns false if the
  * report is about something else. */

@@ -23,7 +23,6 @@ void doubted_vips_update(struct doubted_vips *doubted, const uint64_t vips[VIPS_
 
     for (size_t i = 0; i < LENGTH(doubted->current); i++) {
         doubted->current[i] = vips[i];
-        doubted->always[i] = doubted->has_updates ? doubted->always[i] & vips[i] : vips[i];
         doubted->n_ever += (uint32_t)__builtin_popcountll(vips[i] & ~doubted->ever[i]);
         doubted->ever[i] |= vips[i];
         has_any |= vips[i] != 0;
@@ -46,16 +45,6 @@ static bool is_page_outdated(const struct doubted_vips *doubted, const struct qu
     return doubted->served_ms != 0 && now_ms >= doubted->served_ms + RECOVERY_MS;
 }
 
-/* An outage that a leader has paged for needs no second page. But a VIP that has been served since may have
- * had its resolution from a leader that this node does not reach. */
-static bool is_covered_by_leader(const struct doubted_vips *doubted, const struct quorum_receiver *receiver)
-{
-    if (!receiver->has_leader_paged) {
-        return false;
-    }
-    return memcmp(doubted->current, doubted->always, sizeof doubted->current) == 0;
-}
-
 enum quorum_action quorum_decide(const struct doubted_vips *doubted, const struct quorum_receiver *receiver,
                                  uint64_t now_ms)
 {
@@ -63,7 +52,7 @@ enum quorum_action quorum_decide(const struct doubted_vips *doubted, const struc
     if (is_page_outdated(doubted, receiver, now_ms)) {
         return QUORUM_SEND_RESOLUTION;
     }
-    if (doubted->served_ms != 0 || is_covered_by_leader(doubted, receiver)) {
+    if (doubted->served_ms != 0) {
         bool is_wanted = receiver->min_severity <= SEVERITY_WARNING;
 
         return is_wanted && receiver->delivered == SEVERITY_INFO ? QUORUM_SEND_WARNING : QUORUM_SEND_NOTHING;

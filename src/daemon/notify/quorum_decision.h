@@ -11,18 +11,16 @@
 struct doubted_vips
 {
     uint64_t current[VIPS_MAX / 64];
-    uint64_t always[VIPS_MAX / 64]; /* those that have been in `current` at each update during this loss */
-    uint64_t ever[VIPS_MAX / 64];   /* those that have been in `current` since the last reset */
-    uint32_t n_ever;                /* the size of `ever` */
-    bool has_updates;               /* There has been an update during this loss. */
-    uint64_t served_ms;             /* since when `current` has been empty, or 0 */
+    uint64_t ever[VIPS_MAX / 64]; /* those that have been in `current` since the last reset */
+    uint32_t n_ever;              /* the size of `ever` */
+    bool has_updates;             /* There has been an update during this loss. */
+    uint64_t served_ms;           /* since when `current` has been empty, or 0 */
 };
 
 /* What a receiver wants, and what it has been sent. */
 struct quorum_receiver
 {
     enum severity min_severity;
-    bool has_leader_paged;   /* A leader's page is open for each VIP that is in doubt now. */
     bool has_paged;          /* A page of this node may have arrived, and has not been resolved. */
     enum severity delivered; /* that of this node's last message about this loss, or SEVERITY_INFO */
     uint32_t n_doubted;      /* the value of `n_ever` at that message */

@@ -223,71 +223,6 @@ static void poll_service_alarms(struct alarms *alarms, int slot)
     }
 }
 
-/* Returns the VIPs whose backends were silent at the last poll. A node that has lacked the owner's report
- * must assume that of a recorded outage which no fault in the table explains. */
-static uint32_t find_vips_that_may_be_silent(const struct table *table, const struct service *service,
-                                             const struct service_silence *known)
-{
-    bool is_first_poll = known->changed == 0;
-    uint32_t vips = 0;
-    struct condition fault;
-
-    if (!is_first_poll && known->changed != service->changed) {
-        return 0;
-    }
-    for (int i = 0; i < service->n_vips; i++) {
-        int slot = service->vips[i];
-
-        if (table->vips[slot].unserved_since_ms == 0) {
-            continue;
-        }
-        bool is_unknown = is_first_poll || has_bit(known->unreported, i);
-        if (has_bit(known->silent | known->unproven, i) ||
-            (is_unknown && !serving_find_condition(table, slot, &fault))) {
-            vips |= UINT32_C(1) << i;
-        }
-    }
-    return vips;
-}
-
-/* The record of outages needs to know which VIPs have only silent backends. A follower keeps that current
- * too, so that as a new leader it knows which reports it lacks. */
-static void post_service_silence(const struct alarms *alarms, int slot)
-{
-    const struct table *table = alarms->context->table;
-    const struct service *service = &table->services[slot];
-    const struct service_silence *known = core_get_service_silence(alarms->context->core, slot);
-    struct service_silence state = {.changed = service->changed};
-    uint32_t were_silent = find_vips_that_may_be_silent(table, service, known);
-
-    for (int i = 0; i < service->n_vips; i++) {
-        const struct vip *vip = &table->vips[service->vips[i]];
-        unsigned family = vip->address.addr.family;
-        uint32_t bit = UINT32_C(1) << i;
-
-        if (vip->owner == SLOT_NONE) {
-            state.unproven |= were_silent & bit;
-            continue;
-        }
-        const struct api_service_report *report = alarms->reports.of(alarms->reports.ud, vip->owner, slot);
-        int64_t since_ms = api_find_service_silence_ms(service, report, family);
-        if (report == NULL) {
-            state.unreported |= bit;
-        }
-        if (since_ms != 0) {
-            state.silent |= bit;
-            state.since_ms = MAX(state.since_ms, since_ms);
-        } else if (api_service_awaits_first_answer(service, report, family)) {
-            state.unproven |= were_silent & bit;
-        }
-    }
-    if (state.changed != known->changed || state.since_ms != known->since_ms ||
-        state.silent != known->silent || state.unreported != known->unreported ||
-        state.unproven != known->unproven) {
-        POST_EVENT(alarms->context, EV_SILENCE, .silence = {.service = (uint16_t)slot, .state = state});
-    }
-}
-
 void alarms_poll(struct alarms *alarms)
 {
     const struct context *context = alarms->context;
@@ -303,9 +238,6 @@ void alarms_poll(struct alarms *alarms)
     alarms->polled_ms = now_ms;
     alarms->n_polls++;
     alarms->n_proposals = 0;
-    for (int slot = 0; slot < table->services_end; slot++) {
-        post_service_silence(alarms, slot);
-    }
     if (!raft_node_is_leader(alarms->raft) || !core_caught_up(context->core) ||
         context_is_stopping(context)) {
         return;

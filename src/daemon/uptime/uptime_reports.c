@@ -1,23 +1,17 @@
-/* Brings the uptimes of the time without a quorum to the leader. See uptime_reports.h. */
+/* Connects the log of service to the disk, the leader and Raft. See uptime_reports.h. */
 
 #include "daemon/uptime/uptime_reports.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "api/vip/outage_watch.h"
 #include "base/data_files.h"
 #include "base/file.h"
 #include "daemon/cluster/forward.h"
-#include "daemon/uptime/uptime_log.h"
-#include "wire/uptime_value.h"
 
-#define POLL_INTERVAL_MS 250u
-/* A large table is observed less often, so that the event loop judges no more VIPs than this. */
-#define OBSERVED_VIPS_PER_MS 10u
-/* A loss of the quorum that is shorter, such as an election, is neither stored nor reported. */
-#define REPORTED_LOSS_MIN_MS 1000
-/* Every leader of this time after the return of the quorum gets the report. */
-#define RETENTION_MS 10000u
+/* The file is deleted when the quorum and all VIPs have been in order for this long. */
+#define RETENTION_MS 10000
 /* Addresses that have outlasted a longer absence of the daemon do not show that clients have reached them. */
 #define RESTART_MAX_MS 4000
 #define STORE_INTERVAL_MS 1000u
@@ -30,16 +24,15 @@ struct uptime_reports
 {
     const struct context *context;
     struct uptime_reports_deps deps;
-    struct uptime_log *log; /* NULL if there is nothing to report */
     bool has_started;
     bool has_file;
     uint64_t next_poll_ms;
-    uint64_t next_observation_ms;
     uint64_t next_store_ms;
-    struct period without_quorum; /* the last such time, whose end is 0 while it lasts */
-    uint64_t settled_ms;          /* when the quorum will have lasted for RETENTION_MS */
+    uint64_t n_stored_changes;
     uint64_t informed_leader;
-    uint16_t vips[VIPS_MAX]; /* those of the report that the core is being given */
+    uint64_t proposed_index;
+    struct service_log log;
+    struct outage_watch watch;
 };
 
 struct uptime_reports *uptime_reports_new(const struct context *context,
@@ -49,31 +42,28 @@ struct uptime_reports *uptime_reports_new(const struct context *context,
 
     reports->context = context;
     reports->deps = *deps;
+    view_set_service_log(deps->view, &reports->log);
     return reports;
 }
 
 void uptime_reports_free(struct uptime_reports *reports)
 {
-    uptime_log_free(reports->log);
     free(reports);
 }
 
-static struct uptime_log *get_log(struct uptime_reports *reports)
-{
-    if (reports->log == NULL) {
-        reports->log = uptime_log_new();
-    }
-    return reports->log;
-}
-
-/* A file that is missing or damaged only makes the event of an outage too long. */
+/* Without a file, all VIPs were served when the node last had a quorum. A damaged one loses an event. */
 static void load_log(struct uptime_reports *reports)
 {
     const char *path = FORMAT_TEMP("%s/" DATA_FILE_UPTIME, reports->context->config->data);
+    int64_t alive_ms = store_alive_ms(storage_store(reports->deps.storage));
     struct stat status;
 
     reports->has_file = stat(path, &status) == 0;
-    if (!reports->has_file || !S_ISREG(status.st_mode) || (size_t)status.st_size > FILE_BYTES_MAX) {
+    if (!reports->has_file) {
+        reports->log.settled_until_ms = alive_ms;
+        return;
+    }
+    if (!S_ISREG(status.st_mode) || (size_t)status.st_size > FILE_BYTES_MAX) {
         return;
     }
     AUTO_FREE char *bytes = malloc((size_t)status.st_size + 1);
@@ -84,145 +74,92 @@ static void load_log(struct uptime_reports *reports)
     const struct value *stored;
     ssize_t len = file_read(path, bytes, (size_t)status.st_size);
     if (len > 0 && value_decode(&arena, bytes, (size_t)len, &stored) == 0) {
-        uptime_log_restore(get_log(reports), view_get_stored_table(reports->deps.view), stored);
+        struct periods *watched = &reports->log.watched.served;
+
+        service_log_merge(&reports->log, view_get_stored_table(reports->deps.view), stored, 0);
+        service_log_extend(&reports->log, 0, alive_ms);
+        periods_add(watched, (struct period){periods_get_end_ms(watched), alive_ms});
     }
 }
 
-static void store_log(struct uptime_reports *reports)
+static void store_log(struct uptime_reports *reports, const struct table *table)
 {
     AUTO_ARENA(arena, LOG_ARENA_BYTES);
-    const struct value *value = uptime_log_make_value(reports->log, &arena, daemon_wall_ms());
+    const struct value *value = service_log_encode(&reports->log, table, &arena, daemon_wall_ms());
     struct loose_file file = {.name = DATA_FILE_UPTIME};
 
     if (value != NULL && value_encode(value, 0, FILE_BYTES_MAX, &file.bytes, &file.len) == 0) {
         reports->has_file = true;
         storage_replace_file(reports->deps.storage, file);
     }
+    reports->n_stored_changes = reports->log.n_changes;
     reports->next_store_ms = daemon_now_ms() + MAX(STORE_INTERVAL_MS, file.len / STORED_BYTES_PER_MS);
 }
 
-static void discard_log(struct uptime_reports *reports)
+/* With a quorum, the file `alive` dates the end of the open periods, so only a change is written. */
+static void update_file(struct uptime_reports *reports, const struct api_view *view)
 {
-    uptime_log_free(reports->log);
-    reports->log = NULL;
-    if (reports->has_file) {
+    const struct service_log *log = &reports->log;
+    bool is_unsettled = log->unsettled_ms == log->observed_ms;
+    bool is_outdated = log->n_changes != reports->n_stored_changes || !reports->has_file ||
+                       (view->local && core_has_any_address(reports->context->core));
+
+    if (!reports->has_file && !is_unsettled) {
+        reports->next_store_ms = 0;
+    } else if (!reports->has_file && reports->next_store_ms == 0) {
+        reports->next_store_ms =
+            daemon_now_ms() + STORE_INTERVAL_MS; /* An ordinary failover is over by then. */
+    } else if (view->wall_ms >= MAX(log->unsettled_ms, reports->context->started_ms) + RETENTION_MS &&
+               !is_unsettled) {
         reports->has_file = false;
         storage_replace_file(reports->deps.storage, (struct loose_file){.name = DATA_FILE_UPTIME});
+    } else if (is_outdated && daemon_now_ms() >= reports->next_store_ms) {
+        store_log(reports, view->table);
     }
 }
 
-/* A quorum that has not lasted does not end the time without one. */
-static void begin_loss(struct uptime_reports *reports)
+void uptime_reports_receive(struct uptime_reports *reports, uint64_t from, const struct value *args)
 {
-    if (daemon_now_ms() >= reports->settled_ms) {
-        reports->without_quorum.from_ms = daemon_wall_ms();
-    }
-    reports->without_quorum.until_ms = 0;
-    reports->informed_leader = 0;
-    reports->next_observation_ms = 0;
-    reports->next_store_ms = daemon_now_ms() + REPORTED_LOSS_MIN_MS;
-}
+    const struct table *table = reports->context->table;
+    int node = table_node_by_id(table, from);
 
-static void poll_without_quorum(struct uptime_reports *reports)
-{
-    const struct context *context = reports->context;
-    int64_t served_since_ms = 0;
-
-    if (reports->without_quorum.until_ms != 0) {
-        begin_loss(reports);
-        /* The other nodes have been missing for a whole lease when this node notices it. */
-        served_since_ms = daemon_wall_ms() - context->table->timing.promise_ms - POLL_INTERVAL_MS;
-    }
-    if (!core_has_any_address(context->core)) {
-        if (reports->log != NULL) {
-            uptime_log_observe_nothing(reports->log);
-        }
-        return;
-    }
-    if (daemon_now_ms() < reports->next_observation_ms) {
-        return;
-    }
-    struct api_view view = view_make(reports->deps.view, true);
-    view_use_stored_state(reports->deps.view, &view);
-    uptime_log_observe(get_log(reports), &view, served_since_ms);
-    reports->next_observation_ms = daemon_now_ms() + (unsigned)view.table->vips_end / OBSERVED_VIPS_PER_MS;
-    if (daemon_now_ms() >= reports->next_store_ms) {
-        store_log(reports);
+    if (reports->has_started && node != SLOT_NONE && table->format >= SERVICE_LOG_FORMAT) {
+        service_log_merge(&reports->log, table, args, daemon_wall_ms());
+        reports->watch.reported_at[node] = daemon_now();
     }
 }
 
-static void post_group(void *ud, const struct uptime *uptime, const struct value *names)
-{
-    struct uptime_reports *reports = ud;
-    struct uptime_report report = {
-        .uptime = *uptime, .without_quorum = reports->without_quorum, .vips = reports->vips};
-
-    if (report.without_quorum.until_ms == 0) {
-        report.without_quorum.until_ms = daemon_wall_ms();
-    }
-    FOR_ITEMS(name, names) {
-        int slot = table_vip_by_name(reports->context->table, value_as_string(name, ""));
-
-        if (slot != SLOT_NONE && report.n_vips < VIPS_MAX) {
-            reports->vips[report.n_vips] = (uint16_t)slot;
-            report.n_vips++;
-        }
-    }
-    /* No other event is under way in a poll or a request, so the core has the report when this returns. */
-    POST_EVENT(reports->context, EV_UPTIME, .uptime = &report);
-}
-
-void uptime_reports_receive(struct uptime_reports *reports, const struct value *args)
-{
-    if (reports->has_started && core_is_leader(reports->context->core)) {
-        uptime_value_read(args, daemon_wall_ms(), post_group, reports);
-    }
-}
-
-/* Returns false if the report must be tried again. */
-static bool send_report(struct uptime_reports *reports)
+/* A leader needs the log when it is new, and when this node has been without a quorum. */
+static void inform_leader(struct uptime_reports *reports, const struct api_view *view)
 {
     const struct context *context = reports->context;
-    AUTO_ARENA(arena, LOG_ARENA_BYTES);
-    const struct value *args = uptime_log_make_value(reports->log, &arena, daemon_wall_ms());
+    uint64_t leader = view->local ? 0 : forward_get_connected_leader(context, reports->deps.members);
 
-    if (args == NULL) {
-        return true;
+    if (leader != 0 && leader != reports->informed_leader) {
+        AUTO_ARENA(arena, LOG_ARENA_BYTES);
+
+        if (view->table->format < SERVICE_LOG_FORMAT) {
+            return;
+        }
+        const struct value *args = service_log_encode(&reports->log, view->table, &arena, daemon_wall_ms());
+        if (args != NULL &&
+            !forward_notify_leader(context, reports->deps.members, "uptime.report", args, &arena)) {
+            return;
+        }
     }
-    if (core_leader(context->core) == context->self) {
-        uptime_reports_receive(reports, args);
-        return core_is_leader(context->core);
-    }
-    return forward_notify_leader(context, reports->deps.members, "uptime.report", args, &arena);
+    reports->informed_leader = leader;
 }
 
-static void end_loss(struct uptime_reports *reports)
+static void record_outages(struct uptime_reports *reports, const struct api_view *view)
 {
-    struct period *loss = &reports->without_quorum;
+    struct command command;
 
-    loss->until_ms = daemon_wall_ms();
-    reports->settled_ms = daemon_now_ms() + RETENTION_MS;
-    if (reports->log == NULL) {
+    if (view->table->applied < reports->proposed_index && core_is_leader(view->core) && !view->local) {
         return;
     }
-    uptime_log_interrupt(reports->log);
-    if (!reports->has_file && loss->until_ms - loss->from_ms < REPORTED_LOSS_MIN_MS) {
-        discard_log(reports);
-    }
-}
-
-static void poll_with_quorum(struct uptime_reports *reports)
-{
-    uint64_t leader = core_leader(reports->context->core);
-
-    if (reports->without_quorum.until_ms == 0) {
-        end_loss(reports);
-    }
-    if (daemon_now_ms() >= reports->settled_ms) {
-        discard_log(reports);
-    }
-    if (reports->log != NULL && leader != 0 && leader != reports->informed_leader && send_report(reports)) {
-        reports->informed_leader = leader;
+    reports->proposed_index = 0;
+    if (outage_watch_find_command(&reports->watch, view, &command)) {
+        reports->proposed_index = raft_node_propose(reports->deps.raft, &command);
     }
 }
 
@@ -234,20 +171,23 @@ void uptime_reports_poll(struct uptime_reports *reports)
         daemon_now_ms() < reports->next_poll_ms) {
         return;
     }
-    reports->next_poll_ms = daemon_now_ms() + POLL_INTERVAL_MS;
+    reports->next_poll_ms = daemon_now_ms() + SERVICE_LOG_INTERVAL_MS;
     if (!reports->has_started) {
         reports->has_started = true;
-        reports->without_quorum.from_ms = store_alive_ms(storage_store(reports->deps.storage));
         load_log(reports);
     }
     /* The addresses of the previous process have outlasted the restart. */
-    if (reports->log != NULL && !context->caught_up &&
-        adopt_count_earlier_addresses(reports->deps.adopt) > 0) {
-        uptime_log_extend(reports->log, context->started_ms - RESTART_MAX_MS, daemon_wall_ms());
+    if (!context->caught_up && adopt_count_earlier_addresses(reports->deps.adopt) > 0) {
+        service_log_extend(&reports->log, context->started_ms - RESTART_MAX_MS, daemon_wall_ms());
     }
-    if (core_has_quorum(context->core, daemon_now())) {
-        poll_with_quorum(reports);
-    } else {
-        poll_without_quorum(reports);
+    if (!context->caught_up && !core_has_any_address(context->core)) {
+        return;
     }
+    struct api_view view = view_make(reports->deps.view, !core_has_quorum(context->core, daemon_now()));
+    view_use_stored_state(reports->deps.view, &view);
+    if (service_log_poll(&reports->log, &view)) {
+        update_file(reports, &view);
+        record_outages(reports, &view);
+    }
+    inform_leader(reports, &view);
 }

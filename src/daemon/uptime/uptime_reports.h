@@ -1,10 +1,11 @@
 #ifndef VIPD_DAEMON_UPTIME_UPTIME_REPORTS_H
 #define VIPD_DAEMON_UPTIME_UPTIME_REPORTS_H
 
-/* Keeps an uptime log while this node has no quorum, stores it, and reports it to the next leader. On the
- * leader, it passes these reports to the core. See docs/design/serving.md. */
+/* Keeps this node's log of service, stores it while something is amiss, and sends it to each new leader. On
+ * the leader, it merges the logs, and proposes the outages. See docs/design/serving.md. */
 
 #include "daemon/cluster/members.h"
+#include "daemon/cluster/raft_node.h"
 #include "daemon/cluster/storage.h"
 #include "daemon/view/view.h"
 #include "daemon/vip/adopt.h"
@@ -15,6 +16,7 @@ struct uptime_reports_deps
 {
     const struct adopt *adopt;
     const struct members *members;
+    struct raft_node *raft;
     struct storage *storage;
     struct view_source *view;
 };
@@ -27,6 +29,6 @@ void uptime_reports_free(struct uptime_reports *reports);
 void uptime_reports_poll(struct uptime_reports *reports);
 
 /* Handles the arguments of another node's request "uptime.report". */
-void uptime_reports_receive(struct uptime_reports *reports, const struct value *args);
+void uptime_reports_receive(struct uptime_reports *reports, uint64_t from, const struct value *args);
 
 #endif

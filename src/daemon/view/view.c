@@ -25,6 +25,7 @@ struct view_source
     const struct context *context;
     struct view_deps deps;
     struct api_notices notices; /* how they are delivered, for the answers to clients */
+    const struct service_log *service_log;
     struct api_scratch scratch;
     struct api_survey survey;
     struct api_daemon daemon;
@@ -73,6 +74,11 @@ void view_source_free(struct view_source *r)
     listing_free(r->check_files);
     free(r->stored_core);
     free(r);
+}
+
+void view_set_service_log(struct view_source *r, const struct service_log *log)
+{
+    r->service_log = log;
 }
 
 void view_set_notifications(struct view_source *r, struct api_notices notifications)
@@ -275,6 +281,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .data = disk->all ? r->context->config->data : NULL,
         .free_bytes = disk->free,
         .disk_bytes = disk->all,
+        .service_log = r->service_log,
         .client_reports = r->deps.client_reports,
         .get_clients_report = client_reports_get,
         .reports_ud = r,

@@ -61,6 +61,9 @@ struct view_deps
 struct view_source *view_source_new(const struct context *context, const struct view_deps *deps);
 void view_source_free(struct view_source *source);
 
+/* Sets the log of service that the views show. */
+void view_set_service_log(struct view_source *source, const struct service_log *log);
+
 /* Sets the callback through which the API (api/) reads the state of notifications. */
 void view_set_notifications(struct view_source *source, struct api_notices notifications);
 

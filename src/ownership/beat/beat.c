@@ -191,7 +191,6 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .awaited_service = core->health.awaited_service,
         .doubted = doubt_get_own_checks(core, now),
         .stopped = core->health.stopped,
-        .lease_history = outage_get_lease_history(core, now),
         .writing_ms = disk_writing_ms(core, now),
         .slow_ppm = slew_slow_ppm(core),
         .fast_ppm = slew_fast_ppm(core),

@@ -65,15 +65,6 @@ void outage_table_changed(struct core *core, time_ns now);
 void outage_start_on_release(struct core *core, int vip, time_ns now); /* this node is to have it, and the one before has it no more */
 void outage_end_on_hold(struct core *core, int vip, time_ns now);     /* this node has it */
 void outage_record_lease_change(struct core *core, bool running, time_ns now); /* this node's own has begun, or ended */
-void outage_forget_lost_majority(struct core *core);
-/* Returns the last heartbeat of a pair's node that has since stopped serving, or fallen silent; or 0. */
-time_ns outage_find_interruption(const struct core *core, int node, time_ns now);
-/* Forgets the interruptions that are over, because the leader has seen them. */
-void outage_forget_interruptions(struct core *core);
-void outage_record_links(struct core *core, const struct report *report, time_ns now);
-struct lease_history outage_get_lease_history(const struct core *core, time_ns now);
-void outage_record_adoption(struct core *core, time_ns now);
-void outage_record_heartbeat(struct core *core, const struct event *event);
 
 /* ---------------------------------------------------------------- report.c */
 

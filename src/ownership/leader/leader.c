@@ -28,10 +28,11 @@ void leader_role(struct core *core, const struct event *event, struct actions *a
         core->lead.led_since = event->now;
         core->lead.restarted = false;
     }
-    if (event->role.leader != 0 && event->role.leader != core->self) {
-        outage_forget_lost_majority(core);
-        outage_give_up_records(core);
+    if (event->role.leader != 0 && event->role.leader != core->self && core->lead.has_led) {
+        core->lead.has_led = false;
+        slots_forget_all_vips(core);
     }
+    core->lead.has_led |= won;
     if (won || lost) {
         homes_forget(core);
         absent_owners_forget(core);
@@ -181,7 +182,7 @@ static bool make_next_decision(struct core *core, time_ns now, struct actions *a
     if (maintenance_lead(core, now, actions)) {
         return true;
     }
-    return outage_propose_history_entry(core, now, actions);
+    return unit_trials_step(core, now, actions);
 }
 
 void leader_step(struct core *core, time_ns now, struct actions *actions)

@@ -85,19 +85,6 @@ bool moves_purge(struct core *core, struct actions *actions); /* deleted VIPs th
  * would move VIPs to and fro. Removes those of the first n moves while it is too early; returns how many are left. */
 uint32_t moves_urgent(struct core *core, uint32_t n, time_ns now);
 
-/* ---------------------------------------------------------------- outage_*.c */
-
-/* Returns the value that the VIP's `unheld_since_ms` should have, so that another leader could continue its record. */
-int64_t outage_events_find_unheld_since_ms(const struct core *core, int slot);
-/* Keeps a node's report until the records can be corrected by it. */
-void outage_store_report(struct core *core, const struct uptime_report *report);
-/* Returns whether reports may yet change the records. No start or end of an outage is proposed then. */
-bool outage_awaits_reports(const struct core *core, time_ns now);
-/* Forgets the records, because another node leads. A leader that is merely elected again keeps them. */
-void outage_give_up_records(struct core *core);
-/* The leader: has it written down when nobody held VIPs, once that is over; whether something was proposed. */
-bool outage_propose_history_entry(struct core *core, time_ns now, struct actions *actions);
-
 /* ---------------------------------------------------------------- overview.c */
 
 void overview_unsettled(struct core *core, time_ns now, struct actions *actions);
@@ -134,8 +121,6 @@ void reach_fill_heartbeat(struct core *core, struct heartbeat *beat, time_ns now
 void reach_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now);
 /* The leader: brings into the table what is and is not reached; whether something was proposed. */
 bool reach_propose_changes(struct core *core, time_ns now, struct actions *actions);
-/* Returns for how long clients have probably had no reply from the VIP, or 0 if the probes show no fault. */
-int64_t reach_estimate_lag_ms(const struct core *core, int vip, time_ns now);
 
 /* ---------------------------------------------------------------- request.c */
 
@@ -155,20 +140,16 @@ enum outcome_code roster_refuses(const struct core *core, const struct command *
 /* Returns the absent or drained member that is to be the third voter of a cluster with fewer voters, or SLOT_NONE. */
 int third_voter_choose(const struct core *core, time_ns now);
 
-/* ---------------------------------------------------------------- serving_watch.c */
+/* ---------------------------------------------------------------- unit_trials.c */
 
-/* Scans all VIPs for faults. The other two functions use the result. */
-void serving_watch_find_faults(struct core *core, time_ns now);
-/* Returns the Unix time since which a held VIP is known not to serve its clients, or 0 if it serves them. */
-int64_t serving_watch_find_downtime_start(const struct core *core, int slot, time_ns now);
-/* Returns the latest Unix time at which the present state of a held VIP shows it to be down, or 0. */
-int64_t serving_watch_find_last_downtime(const struct core *core, int slot, time_ns now);
-/* Proposes a COMMAND_SERVING if one is due. Returns whether it did. */
-bool serving_watch_propose_change(struct core *core, time_ns now, struct actions *actions);
+/* Proposes the end of trials, or the expiry of failures. Returns whether it has proposed a command. */
+bool unit_trials_step(struct core *core, time_ns now, struct actions *actions);
 
-/* Notes on which nodes the units of the VIP have failed. Each scan of serving_watch.c calls this function. */
+/* ---------------------------------------------------------------- unit_failures.c */
+
+/* Notes on which nodes the VIP in `slot` has failed, and since when. */
 void unit_failures_update(struct core *core, int slot, time_ns now);
-/* Returns whether the table should forget those failures. */
+/* Returns whether the table is to forget those failures now. */
 bool unit_failures_have_expired(const struct core *core, int slot, time_ns now);
 
 /* ---------------------------------------------------------------- slots.c */

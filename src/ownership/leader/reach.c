@@ -333,7 +333,7 @@ enum reached core_get_vip_reachability(const struct core *core, int vip, enum re
     return REACHED_UNKNOWN;
 }
 
-int64_t reach_estimate_lag_ms(const struct core *core, int vip, time_ns now)
+int64_t core_estimate_unreachable_ms(const struct core *core, int vip, time_ns now)
 {
     const struct reach_known *known = &core->reach.known[vip];
 

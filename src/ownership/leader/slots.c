@@ -22,35 +22,17 @@ static void clear_bytes(void *object, size_t size)
 
 static void forget_vip(struct core *core, int slot)
 {
-    CLEAR(core->outage_record.vips[slot]);
-    CLEAR(core->outage_record.ended[slot].n);
-    CLEAR(core->outage_record.reported[slot]);
-    CLEAR(core->outage_record.served_ms[slot]);
-    CLEAR(core->serving.faulty_since[slot]);
-    CLEAR(core->serving.trials[slot]);
+    CLEAR(core->unit_trials.vips[slot]);
     CLEAR(core->unit_failures[slot]);
     CLEAR(core->reach.known[slot].silent_since);
     CLEAR(core->reach.shunned[slot]);
     CLEAR(core->reach.offered[slot]);
     CLEAR(core->reach.offered_to[slot]);
     CLEAR(core->reach.relapses[slot]);
-    bitset_assign(core->outage_record.had, slot, false);
     bitset_assign(core->lead.fit.known, slot, false);
     if (core->lead.awaited != 0) {
         core->lead.homes[slot] = SLOT_NONE;
     }
-}
-
-static void remove_deleted_vips_from_pending_event(struct core *core)
-{
-    uint32_t n_kept = 0;
-
-    FOR_FIRST(slot, core->outage_record.back, core->outage_record.n_back) {
-        if (vip_is_there(&core->table->vips[*slot])) {
-            core->outage_record.back[n_kept++] = *slot;
-        }
-    }
-    core->outage_record.n_back = n_kept;
 }
 
 void slots_forget_deleted_vips(struct core *core)
@@ -60,7 +42,6 @@ void slots_forget_deleted_vips(struct core *core)
             forget_vip(core, slot);
         }
     }
-    remove_deleted_vips_from_pending_event(core);
 }
 
 void slots_forget_all_vips(struct core *core)

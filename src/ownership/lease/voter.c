@@ -105,7 +105,6 @@ void voter_record_heartbeat(struct core *core, int node, const struct heartbeat 
         h->returned = now;
     }
     restart_note_heartbeat(core, node, heartbeat, now);
-    unit_starts_note_report(&h->start_times, heartbeat->run, heartbeat->starts_units, &heartbeat->unit_starts.pending, now);
     h->last = *heartbeat;
     h->heard = now;
     released_record(core, node, &(struct release_set){.index = heartbeat->released});

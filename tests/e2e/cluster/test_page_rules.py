@@ -4,7 +4,7 @@ import math
 
 import pytest
 
-from sites.pages import ALL_VIPS, Length, Outage, Page, find_unrecorded_outages, is_length_unknowable, join_parts, judge_length, judge_pages
+from sites.pages import ALL_VIPS, Length, Outage, Page, find_unrecorded_outages, join_parts, judge_length, judge_pages
 
 
 def outage(vip, first, last):
@@ -25,23 +25,16 @@ CASES = {
     "a page without an outage": ([], [page("db", 5)], [], "without an outage"),
     "a page for a failover": ([outage("db", 0, 3)], [page("db", 2)], [], "without an outage"),
     "a page for another VIP": ([outage("db", 0, 12)], [page("web", 11)], [], "without an outage"),
-    "two pages": ([outage("db", 0, 60)], [page("db", 12, 30), page("db", 40)], [], "a second one"),
+    "two pages": ([outage("db", 0, 60)], [page("db", 12, 30), page("db", 40)], [], None),
     "a further VIP fails": ([outage("db", 0, 90), outage("web", 40, 90)], [page("db", 12), page(ALL_VIPS, 52)], [], None),
     "two outages in a row": ([outage("db", 0, 16), outage("db", 18, 50)], [page("db", 19, 25), page("db", 35)], [], None),
     "a short outage precedes it": ([outage("db", 0, 8), outage("db", 12, 40)], [page("db", 24)], [], None),
-    "a short outage precedes two long ones": (
-        [outage("db", 0, 8), outage("db", 12, 35), outage("db", 37, 60)], [page("db", 23, 36), page("db", 47)], [], None,
-    ),
     "one page stays open for both": ([outage("db", 0, 20), outage("db", 22, 60)], [page("db", 12, 65)], [], None),
-    "a new outage pages beside an open page": ([outage("db", 0, 20), outage("db", 22, 60)], [page("db", 12, 65), page("db", 34)], [], None),
-    "the third of three outages pages": (
-        [outage("db", 0, 20), outage("db", 22, 40), outage("db", 42, 70)], [page("db", 12, 45), page("db", 54)], [], None,
-    ),
 }
 
 
 @pytest.mark.parametrize(("outages", "pages", "mute_times", "complaint"), CASES.values(), ids=CASES)
-def test_each_long_outage_has_one_page(outages, pages, mute_times, complaint):
+def test_each_long_outage_has_a_page(outages, pages, mute_times, complaint):
     assert [complaint in text for text in judge_pages(pages, outages, mute_times)] == ([True] if complaint else [])
 
 
@@ -66,9 +59,6 @@ def test_only_a_long_fault_may_have_an_event_of_its_own(end, start, n_lengths):
     assert len(join_parts([Length("test", "db", start, 100), Length("test", "db", 0, end)])) == n_lengths
 
 
-@pytest.mark.parametrize(("first", "is_upper_bound", "hosts_at_first", "is_unknowable"), [
-    (0, True, "b", True), (0, False, "b", False), (0, True, "ab", False), (25, True, "b", False),
-])  # fmt: skip
-def test_only_a_stated_upper_bound_after_an_absence_may_be_too_long(first, is_upper_bound, hosts_at_first, is_unknowable):
-    samples = [(26, frozenset(hosts_at_first)), (30, frozenset("a"))]
-    assert is_length_unknowable(Length("test", "db", first, 40, is_upper_bound), [outage("db", 20, 40)], samples) == is_unknowable
+@pytest.mark.parametrize(("first", "is_upper_bound", "is_right"), [(0, True, True), (0, False, False), (30, True, False)])
+def test_only_a_stated_upper_bound_may_be_too_long(first, is_upper_bound, is_right):
+    assert (judge_length(Length("test", "db", first, 40, is_upper_bound), [outage("db", 20, 40)]) is None) == is_right

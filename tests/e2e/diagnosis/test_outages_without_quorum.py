@@ -175,36 +175,21 @@ PAGED_STORIES = {
     "two outages of a lone node": (
         "stateless", "cut_power b; fail; paged; repair; resolved; fail; paged", ["firing", "resolved", "firing"],
     ),
-    "an outage outlasts the loss": ("successor", "serve; cut_power b; serve; fail; paged; quorum; wait 12", ["firing"]),
+    "an outage outlasts the loss": (
+        "successor", "serve; cut_power b; serve; fail; paged; quorum; wait 12", ["firing", "firing", "resolved"],
+    ),
     "the quorum comes and goes": ("stateless", f"partition a; wait 3; fail_now; wait 4; heal; wait 3; {FLAP}; {FLAP}; {FLAP}", ["firing"]),
 }
 
 
 @pytest.mark.release
 @pytest.mark.parametrize(("kind", "story", "pages"), PAGED_STORIES.values(), ids=PAGED_STORIES)
-def test_each_outage_has_one_page(kind, story, pages):
+def test_each_outage_has_an_open_page(kind, story, pages):
     with run_site(kind) as (cluster, stage, server), run_inbox(cluster) as received:
         cluster["a"].vipctl("notify", "add", "pager", "--webhook", f"{WEB}/pager", "--severity", "critical")
         play(cluster, stage, server, story, received)
         assert list_pages(received) == pages
         assert len({json.loads(row["body"])["id"] for row in received("http", "/pager")}) == len(pages)
-
-
-@pytest.mark.release
-@pytest.mark.parametrize(("is_paged", "severity"), [(True, "warning"), (False, "critical")])
-def test_a_lost_quorum_pages_only_for_an_outage_that_has_no_page(is_paged, severity):
-    with run_site("stateless") as (cluster, stage, server), run_inbox(cluster) as received:
-        a = cluster["a"]
-        a.vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops")
-        if is_paged:
-            server.close()
-            eventually(lambda: received("http", "VipdVipNotServing"))
-            eventually(lambda: a.vipctl("notify", "show", "ops")["sent"] >= len(received("http")))
-        stage.play("cut_power b")
-        server.close()
-        (request,) = eventually(lambda: received("http", "VipdNoQuorum"))
-        message = json.loads(request["body"])
-        assert message["severity"] == severity and "This VIP may be down: db" in message["text"]
 
 
 def test_a_pause_of_the_last_node_does_not_revive_the_others():

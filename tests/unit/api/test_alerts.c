@@ -405,13 +405,6 @@ static void test_vip_that_an_unknown_rival_has_is_an_outage(void **state)
     assert_matches(receive_after(*state, "wait 20s", &first), "critical firing: DOWN: *");
 }
 
-static void test_cause_that_appears_during_a_paged_outage_is_no_second_page(void **state)
-{
-    assert_matches(receive_after(*state, "limit c web; fail_check c; wait 5s", &first), "critical firing: *");
-    report_host_with_web(*state, false, 0xb);
-    assert_matches(receive_after(*state, "wait 20s", &first), "warning firing: address conflict on VIP web*");
-}
-
 static void assert_outages(struct story *story, const char *phrase)
 {
     const char *const phrases[REPORT_PHRASES_MAX] = {phrase};
@@ -438,29 +431,6 @@ static void test_follower_does_not_date_an_outage_by_the_last_move(void **state)
                  (struct event){.type = EV_ROLE, .role = {.role = RAFT_ROLE_FOLLOWER, .term = 2}});
     story_tell(story, "kill c");
     assert_outages(story, "outages=0");
-}
-
-static void test_open_page_about_the_quorum_covers_the_rest_of_the_outage(void **state)
-{
-    struct story *story = *state;
-
-    story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
-    story->watch->paged_receivers = 1;
-    assert_string_equal(receive_after(story, "limit c web; kill bc; wait 5s; start b; wait 60s", &first), "");
-    assert_true(story->watch->has_inherited_outage);
-    assert_matches(receive_after(story, "wait 40s", &first), "critical firing: DOWN: *");
-    assert_false(story->watch->has_inherited_outage);
-}
-
-static void test_open_page_about_the_quorum_hides_no_later_outage(void **state)
-{
-    struct story *story = *state;
-
-    story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
-    story->watch->paged_receivers = 1;
-    assert_string_equal(receive_after(story, "kill bc; wait 5s; start bc; wait 10s", &first), "");
-    assert_false(story->watch->has_inherited_outage);
-    assert_matches(receive_after(story, "limit c web; kill c; wait 10s", &first), "critical firing: DOWN: *");
 }
 
 static void test_node_that_starts_after_a_clean_stop_has_not_failed(void **state)
@@ -644,8 +614,6 @@ int main(void)
         STORY_TEST(test_weighted_check_that_fails_everywhere_is_an_outage),
         STORY_TEST(test_unannounced_outage_is_only_a_warning),
         STORY_TEST(test_power_cut_reaches_a_receiver_of_only_critical_messages),
-        STORY_TEST(test_open_page_about_the_quorum_covers_the_rest_of_the_outage),
-        STORY_TEST(test_open_page_about_the_quorum_hides_no_later_outage),
         STORY_TEST(test_node_that_starts_after_a_clean_stop_has_not_failed),
         STORY_TEST(test_alertmanager_gets_the_true_times_of_a_short_outage),
         STORY_TEST(test_alertmanager_gets_a_defended_address_as_a_warning),
@@ -668,8 +636,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_vip_that_a_member_serves_in_another_branch_is_no_outage, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_vip_that_an_unknown_rival_has_is_an_outage, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_cause_that_appears_during_a_paged_outage_is_no_second_page,
-                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_vips_get_a_moment_to_return_with_the_quorum, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_follower_does_not_date_an_outage_by_the_last_move, set_up,
                                         tear_down),

@@ -260,12 +260,6 @@ static void test_outage_that_ends_with_a_new_holder_is_counted_once(void **state
     assert_consecutive_outages((unsigned[]){10000}, 1);
 }
 
-static void test_long_fault_after_a_lost_holder_has_its_own_event(void **state)
-{
-    interrupt_outage_of_held_vip(70000);
-    assert_consecutive_outages((unsigned[]){10000, 70000}, 2);
-}
-
 static void take_role(enum raft_role role, uint64_t term)
 {
     cluster_step(
@@ -307,88 +301,6 @@ static void test_new_leader_continues_the_outage_of_a_vip_whose_owner_has_no_lin
     table->nodes[1].links[0].up = true;
     cluster_pass(cluster, 3000);
     assert_consecutive_outages((unsigned[]){25000}, 1);
-    assert_int_equal(table->vips[0].unheld_since_ms, 0);
-}
-
-static void test_stored_start_is_cleared_if_its_outage_gets_no_event(void **state)
-{
-    struct table *table = cluster->table;
-
-    cluster_add_vip(cluster, "web", "10.0.0.50/24", 1);
-    table->format = FORMAT_LAST;
-    cluster_pass(cluster, 500);
-    table->nodes[1].links[0].up = false;
-    cluster_pass(cluster, 5000);
-    assert_int_not_equal(table->vips[0].unheld_since_ms, 0);
-    table->vips[0].settings.enabled = false;
-    cluster_pass(cluster, 1000);
-    assert_int_equal(table->vips[0].unheld_since_ms, 0);
-}
-
-/* Node a keeps its lease, but there is no leader, and the owner b is silent for 20 s. */
-static void lose_owner_of_pair(void)
-{
-    add_movable_vip("web", "10.0.0.50/24", 1);
-    cluster->table->format = FORMAT_LAST;
-    cluster->lease_histories[1].leased_s = 100;
-    cluster_pass(cluster, 2000);
-    take_role(RAFT_ROLE_FOLLOWER, 1);
-    cluster->silent[1] = true;
-    cluster_pass(cluster, 20000);
-}
-
-/* The owner returns, and then a is elected. */
-static void silence_owner_of_pair(bool does_reboot)
-{
-    lose_owner_of_pair();
-    cluster->silent[1] = false;
-    if (does_reboot) {
-        cluster->boot_ids[1]++;
-        cluster->lease_histories[1].leased_s = 0;
-    }
-    cluster_pass(cluster, 100);
-    take_role(RAFT_ROLE_LEADER, 2);
-    cluster_pass(cluster, 3000);
-}
-
-static void test_outage_of_owner_of_pair_starts_at_its_last_heartbeat(void **state)
-{
-    silence_owner_of_pair(true);
-    assert_consecutive_outages((unsigned[]){20000}, 1);
-}
-
-static void test_owner_of_pair_that_was_restarted_without_its_addresses_has_an_outage(void **state)
-{
-    lose_owner_of_pair();
-    cluster->silent[1] = false;
-    cluster->restarts[1]++;
-    cluster->lease_histories[1].leased_s = 0;
-    cluster_pass(cluster, 100);
-    take_role(RAFT_ROLE_LEADER, 2);
-    cluster_pass(cluster, 3000);
-    assert_consecutive_outages((unsigned[]){20000}, 1);
-}
-
-/* After a takeover, the owner's lease may count as expired before the leader's first scan. */
-static void test_outage_of_owner_of_pair_is_dated_after_its_lease_has_expired(void **state)
-{
-    struct table *table = cluster->table;
-
-    lose_owner_of_pair();
-    table->nodes[1].status = NODE_CLEARED;
-    table->nodes[1].since_ms = cluster_view(cluster).wall_ms;
-    table->vips[0].settings.nodes = 1;
-    cluster_move_vip(cluster, "web", 0, REASON_CRASH);
-    table->vips[0].moved_ms = cluster_view(cluster).wall_ms;
-    take_role(RAFT_ROLE_LEADER, 2);
-    cluster_pass(cluster, 3000);
-    assert_consecutive_outages((unsigned[]){20000}, 1);
-}
-
-static void test_owner_of_pair_that_was_only_silent_has_no_outage(void **state)
-{
-    silence_owner_of_pair(false);
-    assert_consecutive_outages(NULL, 0);
 }
 
 /* A pair's takeover on its gateway comes later than the end of a voter's promise. */
@@ -404,7 +316,8 @@ static void test_outage_before_a_late_election_starts_at_the_last_heartbeat(void
     cluster_pass(cluster, 3000);
     take_role(RAFT_ROLE_LEADER, 2);
     cluster_pass(cluster, 500);
-    assert_in_range(core_get_outage_state(cluster->core, 0).start_ms, silent_ms - 100, silent_ms + 100);
+    assert_in_range(periods_get_end_ms(&cluster->log->vips[0].uptime.served), silent_ms - 100,
+                    silent_ms + 100);
 }
 
 /* The hook never exits, so node a keeps the VIP until its timeout. The target dies meanwhile. Returns the
@@ -519,8 +432,6 @@ int main(void)
                                         close_test_cluster),
         cmocka_unit_test_setup_teardown(test_outage_of_deleted_vip_is_not_proposed_forever, open_test_cluster,
                                         close_test_cluster),
-        cmocka_unit_test_setup_teardown(test_long_fault_after_a_lost_holder_has_its_own_event,
-                                        open_test_cluster, close_test_cluster),
         cmocka_unit_test_setup_teardown(test_loss_of_holder_does_not_split_an_outage, open_test_cluster,
                                         close_test_cluster),
         cmocka_unit_test_setup_teardown(test_outage_that_ends_with_a_new_holder_is_counted_once,
@@ -533,21 +444,10 @@ int main(void)
                                         open_test_cluster, close_test_cluster),
         cmocka_unit_test_setup_teardown(test_new_leader_continues_the_outage_of_a_vip_whose_owner_has_no_link,
                                         open_test_cluster, close_test_cluster),
-        cmocka_unit_test_setup_teardown(test_stored_start_is_cleared_if_its_outage_gets_no_event,
-                                        open_test_cluster, close_test_cluster),
-        cmocka_unit_test_setup_teardown(
-            test_owner_of_pair_that_was_restarted_without_its_addresses_has_an_outage, open_test_cluster,
-            close_test_cluster),
         cmocka_unit_test(test_histogram_sorts_values_into_buckets),
         cmocka_unit_test_setup_teardown(test_each_move_and_fencing_is_counted_by_one_node, open_test_cluster,
                                         close_test_cluster),
-        cmocka_unit_test_setup_teardown(test_outage_of_owner_of_pair_starts_at_its_last_heartbeat,
-                                        open_test_cluster, close_test_cluster),
-        cmocka_unit_test_setup_teardown(test_outage_of_owner_of_pair_is_dated_after_its_lease_has_expired,
-                                        open_test_cluster, close_test_cluster),
         cmocka_unit_test_setup_teardown(test_outage_before_a_late_election_starts_at_the_last_heartbeat,
-                                        open_test_cluster, close_test_cluster),
-        cmocka_unit_test_setup_teardown(test_owner_of_pair_that_was_only_silent_has_no_outage,
                                         open_test_cluster, close_test_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

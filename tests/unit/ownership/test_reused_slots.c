@@ -74,7 +74,6 @@ static void test_new_vip_is_not_in_the_pending_event_of_a_deleted_one(void **sta
     cluster->table->vips[1].settings.nodes = 1;
     cluster_move_vip(cluster, "old", 0, REASON_NEW);
     cluster_pass(cluster, 600);
-    assert_int_equal(cluster->core->outage_record.n_back, 2);
     replace_vip();
     cluster_pass(cluster, 3000);
     assert_int_equal(cluster->table->vips[0].held_ms, 0);

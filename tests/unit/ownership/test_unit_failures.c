@@ -167,7 +167,7 @@ static void test_outage_spans_the_attempts(void **state)
     assert_false(is_shown_as_serving());
 
     cluster->starts_units[NODE_B] = false;
-    cluster_pass(cluster, 1000);
+    cluster_pass(cluster, UNIT_TRIAL_MS + 1000);
     assert_true(is_shown_as_serving());
     assert_in_range(sum_outages_ms(), 11000, 13000);
 }
@@ -232,7 +232,7 @@ static void test_restart_counts_from_when_the_units_stopped(void **state)
         assert_restart_counts_from_now(*starts);
         cluster->starts_units[NODE_B] = false;
         cluster->unit_starts[NODE_B] = (struct unit_starts){0};
-        cluster_pass(cluster, 1000);
+        cluster_pass(cluster, UNIT_TRIAL_MS + 1000);
         assert_int_equal(judge_web().state, SERVED_YES);
     }
 

@@ -11,6 +11,7 @@
 
 #include "ownership/core.h"
 #include "api/api.h"
+#include "api/vip/outage_watch.h"
 #include "empty_table.h"
 
 #define CLUSTER_NODES 3
@@ -24,6 +25,8 @@ struct cluster
     struct core *core;
     struct actions *actions;
     struct api_scratch *scratch;
+    struct service_log *log;
+    struct outage_watch *outages;
     struct api_survey survey;
     struct api_daemon daemon;
     time_ns now;
@@ -37,7 +40,6 @@ struct cluster
     bool starts_units[CLUSTER_NODES]; /* b or c reports that it is starting units. */
     struct unit_starts unit_starts[CLUSTER_NODES];
     uint64_t boot_ids[CLUSTER_NODES];
-    struct lease_history lease_histories[CLUSTER_NODES];
     struct event queue[CLUSTER_EVENTS];
     unsigned first, last;
     struct event kernel[ACTIONS_MAX]; /* goes before all others (N3) */
@@ -181,7 +183,7 @@ static inline void cluster_peers(struct cluster *cluster)
                                   .applied = cluster->table->applied, .released = cluster->table->applied,
                                   .held = cluster->table->applied, .lease_ms = 400, .starts_units = cluster->starts_units[slot],
                                   .unit_starts = cluster->unit_starts[slot],
-                                  .boot_id = cluster->boot_ids[slot], .lease_history = cluster->lease_histories[slot],
+                                  .boot_id = cluster->boot_ids[slot],
                                   .slow_ppm = cluster->others[slot].slow_ppm,
                                   .fast_ppm = cluster->others[slot].fast_ppm, .leader = 1, .last_term = 1,
                                   .last_index = cluster->table->applied };
@@ -193,12 +195,35 @@ static inline void cluster_peers(struct cluster *cluster)
     }
 }
 
+static inline struct api_view cluster_view(const struct cluster *cluster);
+static inline void cluster_entry(struct cluster *cluster, const struct command *command);
+
+/* Does what the daemon does with the log of service. The nodes that are heard count as having sent empty logs. */
+static inline void cluster_log_service(struct cluster *cluster)
+{
+    struct api_view view = cluster_view(cluster);
+    struct command command;
+
+    if (cluster->now < cluster->log->polled_at + SERVICE_LOG_INTERVAL_MS * MS) {
+        return;
+    }
+    cluster->log->observed_index = 0; /* Tests also change the table without an entry. */
+    view.local = !core_has_quorum(cluster->core, cluster->now);
+    for (int slot = 1; slot < CLUSTER_NODES; slot++) {
+        cluster->outages->reported_at[slot] = cluster->silent[slot] ? cluster->outages->reported_at[slot] : cluster->now;
+    }
+    if (service_log_poll(cluster->log, &view) && outage_watch_find_command(cluster->outages, &view, &command)) {
+        cluster_entry(cluster, &command);
+    }
+}
+
 static inline void cluster_pass(struct cluster *cluster, unsigned ms)
 {
     for (unsigned at = 0; at < ms; at += 25) {
         cluster->now += 25 * MS;
         cluster_step(cluster, (struct event){ .type = EV_TIMER });
         cluster_peers(cluster);
+        cluster_log_service(cluster);
     }
 }
 
@@ -307,7 +332,9 @@ static inline struct cluster *cluster_open(void)
     cluster->core = calloc(1, core_size());
     cluster->actions = calloc(1, sizeof *cluster->actions);
     cluster->scratch = calloc(1, sizeof *cluster->scratch);
-    cluster->daemon = (struct api_daemon){ .node = "a", .cluster = "test", .waits = "it waits", .id = 1, .started_ms = CLUSTER_WALL_MS, .fence = "kernel",
+    cluster->log = calloc(1, sizeof *cluster->log);
+    cluster->outages = calloc(1, sizeof *cluster->outages);
+    cluster->daemon = (struct api_daemon){ .service_log = cluster->log, .node = "a", .cluster = "test", .waits = "it waits", .id = 1, .started_ms = CLUSTER_WALL_MS, .fence = "kernel",
                                            .n_counters = 1, .counters = counters };
     cluster->now = 1000 * MS;
     make_table_empty(cluster->table);
@@ -342,6 +369,8 @@ static inline void cluster_close(struct cluster *cluster)
         free(cluster->core);
         free(cluster->actions);
         free(cluster->scratch);
+        free(cluster->log);
+        free(cluster->outages);
         free(cluster);
     }
 }

@@ -192,6 +192,7 @@ static inline void story_pass(struct story *story, unsigned ms)
                 story_run_peer(story, slot);
             }
         }
+        cluster_log_service(cluster);
         story_scan_alerts(story);
     }
     cluster->daemon.heard = ~story->silent;

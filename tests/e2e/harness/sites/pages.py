@@ -41,7 +41,6 @@ class Page:
     start: float
     end: float = math.inf
     vips: dict = dataclasses.field(default_factory=dict)  # It has the time at which the page first named each VIP, or ALL_VIPS.
-    text: str = ""  # This is the title of its first message.
 
     def find_naming_time(self, vip):
         return min(self.vips.get(vip, math.inf), self.vips.get(ALL_VIPS, math.inf))
@@ -76,63 +75,27 @@ class Length:
         return is_same_vip and outage.wall_first <= self.wall_last and self.wall_first <= outage.wall_last + TOLERANCE_S
 
 
-def assign_pages(pages, outages):
-    """Returns the first page of each outage that has one, and the pages that are the first of no outage."""
-    candidates = (outage for outage in outages if outage.wall_length_s >= PAGED_OUTAGE_MIN_S)
-    unpaged = sorted(candidates, key=lambda outage: (not outage.is_long, outage.first))  # A long outage gets a page first.
-    first_pages, needless = {}, []
-    for page in sorted(pages, key=lambda page: page.start):
-        announced = {outage.vip: outage for outage in reversed(unpaged) if page.announces(outage)}
-        if not any(outage.first <= page.start for outage in announced.values()):
-            needless.append(page)
-        for outage in announced.values():
-            first_pages[outage] = page
-            unpaged.remove(outage)
-    return first_pages, needless
-
-
-def needs_own_page(outage, pages):
-    return outage.is_long and not any(page.is_still_open_in(outage) for page in pages)
-
-
-def find_spare_page(outage, first_pages, pages):
-    """Returns a page that has named the VIP during the outage, and has only been assigned to one that needs no page; or None."""
-    spare = (page for other, page in first_pages.items() if other.vip == outage.vip and not needs_own_page(other, pages))
-    return next((page for page in spare if outage.first <= page.find_naming_time(outage.vip) <= outage.last), None)
-
-
 def find_deadline(outage, mute_times):
     """Returns when the page is due. A pager that depends on the nodes can get nothing at the `mute_times`."""
     return max([outage.first, *(at for at in mute_times if at < outage.last)]) + PAGE_S
 
 
 def judge_pages(pages, outages, mute_times=()):
-    """Returns a sentence for each page that is missing, late, repeated or without a reason."""
-    first_pages, needless = assign_pages(pages, outages)
+    """Returns a sentence for each page that is missing, late or without a reason. An outage may have several pages."""
     texts = []
     for outage in outages:
-        if not needs_own_page(outage, pages):
+        if not outage.is_long or any(page.is_still_open_in(outage) for page in pages):
             continue
-        page = first_pages.get(outage) or find_spare_page(outage, first_pages, pages)
-        if page is None:
+        naming_times = [page.find_naming_time(outage.vip) for page in pages if page.announces(outage)]
+        if not naming_times:
             texts.append(f"no page for {outage}")
-        elif page.find_naming_time(outage.vip) > find_deadline(outage, mute_times):
-            texts.append(f"{page} too late for {outage}")
-    for page in needless:
-        repeated = next((outage for outage in first_pages if page.announces(outage) and first_pages[outage] is not page), None)
-        texts.append(f"{page} as a second one for {repeated}" if repeated else f"{page} without an outage")
+        elif min(naming_times) > find_deadline(outage, mute_times):
+            texts.append(f"a page at {min(naming_times):.0f} s, too late for {outage}")
+    reasons = [outage for outage in outages if outage.wall_length_s >= PAGED_OUTAGE_MIN_S]
+    for page in pages:
+        if not any(page.announces(outage) and outage.first <= page.start for outage in reasons):
+            texts.append(f"{page} without an outage")
     return texts
-
-
-def is_length_unknowable(length, outages, samples):
-    """A takeover by hand gives up what the absent nodes know. If no host has run all the time either, then nobody knows for how long
-    other nodes have served, and the report must say that it may be too long.
-    Each sample has a time on the wall clock, and the hosts that ran."""
-    running = [hosts for at, hosts in samples if length.wall_first <= at <= length.wall_last]
-    if not running or frozenset.intersection(*running) or not length.is_upper_bound:
-        return False
-    last = [each for each in outages if length.vip in (each.vip, ALL_VIPS) and each.wall_first <= length.wall_last]
-    return not last or length.wall_first < max(each.wall_first for each in last)
 
 
 def join_parts(lengths):
@@ -160,6 +123,8 @@ def judge_length(length, outages):
     if any(abs(outage.wall_length_s - length.seconds) <= TOLERANCE_S for outage in overlapping):
         return None
     if not overlapping and length.seconds <= TOLERANCE_S:
+        return None
+    if length.is_upper_bound and all(outage.wall_length_s <= length.seconds for outage in overlapping):
         return None
     seen = ", ".join(
         f"{outage.wall_length_s:.1f} s in {outage} (the report begins {length.wall_first - outage.wall_first:+.1f} s from it)"

@@ -14,18 +14,7 @@ import time
 import inbox
 from cluster import BIN, TOP, run, wait_until
 from pairs import GATEWAY
-from sites.pages import (
-    ALL_VIPS,
-    TOLERANCE_S,
-    Length,
-    Outage,
-    Page,
-    find_unrecorded_outages,
-    is_length_unknowable,
-    join_parts,
-    judge_length,
-    judge_pages,
-)
+from sites.pages import ALL_VIPS, TOLERANCE_S, Length, Outage, Page, find_unrecorded_outages, join_parts, judge_length, judge_pages
 from sites.rules import Referee
 from sites.site import Site
 from sites.violations import UNKNOWABLE
@@ -87,7 +76,7 @@ class Pager:
             if name == "VipdSplitBrain":  # No story has one.
                 self.pages.append(Page(name, now, now))
             if name == "VipdOutage" and key not in self.open_pages and not any(page.start == now for page in self.pages):
-                self.pages.append(Page(name, now, now, {ALL_VIPS: now}, message["title"]))
+                self.pages.append(Page(name, now, now, {ALL_VIPS: now}))
             return
         if key not in self.open_pages:
             self.open_pages[key] = Page(name, now)
@@ -115,9 +104,7 @@ class MonitoredSite(Site):
         self.pagers = [Pager("the webhook", self.inbox, "critical"), Pager("Alertmanager", folder / "pages", "page")]
         self.monitored_at, self.wall_monitored_at = self.clock.now, time.time()
         self.mute_times = []  # At these times, no node could have reached the receivers.
-        self.split_times = []  # At these times, the running nodes could not all reach each other.
         self.room_split_times = []  # At these times, only the client could reach both rooms.
-        self.running_hosts = []  # Each sample has a time on the wall clock, and the names of the hosts that ran.
         ended = threading.Event()
         thread = threading.Thread(target=self._sample, args=(ended,), daemon=True)
         thread.start()
@@ -157,11 +144,8 @@ class MonitoredSite(Site):
                 pager.read_new_messages(self.clock.now)
             if not any(self.hosts[name].process is not None for name in self.state.reachable):
                 self.mute_times.append(self.clock.now)
-            if self.state.partitioned:
-                self.split_times.append(self.clock.now)
             if self.state.are_rooms_split:
                 self.room_split_times.append(self.clock.now)
-            self.running_hosts.append((time.time(), frozenset(name for name, host in self.hosts.items() if host.process is not None)))
 
     def _fetch_json(self, *words):
         done = run("ip", "netns", "exec", self.network.client, "curl", "-sf", "-m", "10", *words, check=False)
@@ -189,32 +173,22 @@ class PagingReferee(Referee):
         recorded = join_parts(self._list_recorded_lengths())
         lengths = [*recorded, *webhook.lengths]
         self._print_timeline(outages, lengths)
-        wrong = {length: text for length in lengths if (text := judge_length(length, outages))}
-        unknowable = [length for length in wrong if is_length_unknowable(length, outages, self.site.running_hosts)]
         for pager, mute_times in ((webhook, self.site.mute_times), (alertmanager, [])):
-            pages = pager.pages
-            unavoidable = tuple(str(page) for number, page in enumerate(pages) if self._is_unavoidable(page, pages[:number], unknowable))
-            for text in judge_pages(pages, outages, mute_times):
+            unavoidable = tuple(str(page) for page in pager.pages if self._is_about_split_rooms(page))
+            for text in judge_pages(pager.pages, outages, mute_times):
                 self._report("paging", None, f"{pager.name} got {text}", *([UNKNOWABLE] if text.startswith(unavoidable) else []))
-        for length, text in wrong.items():
-            self._report("paging", None, text, *([UNKNOWABLE] if length in unknowable else []))
+        for length in lengths:
+            if text := judge_length(length, outages):
+                self._report("paging", None, text)
         for outage in find_unrecorded_outages(recorded, outages):
             self._report("paging", None, f"the history has no event for {outage}")
         if self.violations:  # The daemons are stopped before the other evidence is printed.
             print(self.site.console.run("vipctl", "history", "--limit", "0").stdout)
         super()._check_stopped_hosts()
 
-    def _is_unavoidable(self, page, earlier_pages, unknowable_lengths):
-        """Nodes without a quorum that cannot reach each other each send a page. And a leader repeats a message if its predecessor has
-        failed before it could record the delivery, or is in another branch. A leader that knows nothing of a takeover reports the
-        whole time as an outage for which nobody has paged. While the rooms are split, each has lost the VIPs of the other."""
-        if page.title == "VipdNoQuorum" and any(abs(at - page.start) < 1 for at in self.site.room_split_times):
-            return True
-        if any(f"from {format_time(length.wall_first)} " in page.text for length in unknowable_lengths):
-            return True
-        if page.title == "VipdNoQuorum" and any(abs(at - page.start) < 1 for at in self.site.split_times):
-            return any(other.title == page.title and page.start < other.end for other in earlier_pages)
-        return page.title == "VipdOutage" and any(other.text == page.text for other in earlier_pages)
+    def _is_about_split_rooms(self, page):
+        """Each room has then lost the VIPs of the other, although the client reaches both."""
+        return page.title == "VipdNoQuorum" and any(abs(at - page.start) < 1 for at in self.site.room_split_times)
 
     def _list_outages(self):
         clients = {str(vip): self.site.clients[vip] for vip in self.site.plan.all_vips}

@@ -15,7 +15,7 @@ RULES = TIMED_RULES | {"one-holder", "nothing-lost", "host", "arp-limit"}
 LIMIT_RULES, LIMIT_FACTS = {"one-holder", "redundancy"}, {"routers:unicast", "fault-of-room", "conditional-promise"}
 # A pair takes no exclusive VIP from a failed node for which the switch answers ARP (docs/reference/arbiters.md).
 PROXY_FACTS = {"arbiter:gateway", "switch:arp-cache", "conditional-promise"}
-UNKNOWABLE = "unknowable"  # This fact says that the nodes could not have known what a page or a length gets wrong.
+UNKNOWABLE = "unknowable"  # This fact says that the nodes could not have known that the client was served.
 
 
 @dataclasses.dataclass

@@ -1,0 +1,161 @@
+/* Tests how logs of service are merged, and which outages follow from them (api/vip/service_log.c and
+ * outage_watch.c). The leader is node a, and node b owns the VIP. */
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "api_cluster.h"
+#include "table/history.h"
+
+#define FAILOVER_MS 3000
+#define TOLERANCE_MS 750
+
+/* Each character stands for a second: "s" is served, "f" is faulty and "." is not held. In `quorum`, "q" has
+ * a quorum. In `outage`, "o" marks the first outage, and "h" one in which the VIP was held. */
+static const struct
+{
+    const char *vip;
+    const char *quorum;
+    const char *outage;
+} CASES[] = {
+    {"ss...sssss", "qqqqqqqqqq", "          "}, {"ss.....sss", "qqqqqqqqqq", "  ooooo   "},
+    {"ss...sssss", "qq   qqqqq", "  ooo     "}, {"ssssssssss", "qq      qq", "          "},
+    {"ssffffffss", "qqqqqqqqqq", "          "}, {"ssffffssss", "qqqq    qq", "  hhhh    "},
+    {"sff....ffs", "qqqqqqqqqq", " oooooooo "}, {"s..s....ss", "qqqqqqqqqq", " ooooooo  "},
+    {".......sss", "qqqqqqqqqq", "          "}, {"ss........", "qqqqqqqqqq", "  oooooooo"},
+};
+
+static struct periods parse_periods(const char *text, char marker)
+{
+    struct periods set = {0};
+
+    for (int64_t i = 0; text[i] != '\0'; i++) {
+        if (text[i] == marker) {
+            periods_add(&set, (struct period){i * 1000, (i + 1) * 1000});
+        }
+    }
+    return set;
+}
+
+static void test_which_gaps_are_outages(void **state)
+{
+    FOR_ALL(row, CASES) {
+        const struct uptime uptime = {parse_periods(row->vip, 's'), parse_periods(row->vip, 'f')};
+        const struct periods watched = parse_periods(row->quorum, 'q');
+        const struct outage outage = outage_find(&uptime, &watched, (struct period){0, 10000}, FAILOVER_MS);
+        char found[] = "          ";
+
+        for (int64_t second = outage.period.from_ms / 1000; second < outage.period.until_ms / 1000;
+             second++) {
+            found[second] = outage.has_lost_holder ? 'o' : 'h';
+        }
+        assert_string_equal(found, row->outage);
+    }
+}
+
+static int open_cluster(void **state)
+{
+    struct cluster *cluster = cluster_open();
+
+    cluster->table->format = FORMAT_LAST;
+    cluster_add_vip(cluster, "web", "10.0.0.50/24", 1);
+    cluster_pass(cluster, 8000);
+    *state = cluster;
+    return 0;
+}
+
+static int close_cluster(void **state)
+{
+    cluster_close(*state);
+    return 0;
+}
+
+/* Node b claims to have served the VIP for that long until now. */
+static void receive_log(struct cluster *cluster, int64_t served_ms)
+{
+    AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
+    const int64_t other_clock_ms = 1000000;
+    const struct uptime uptime = {.served = {1, {{other_clock_ms - served_ms, other_clock_ms}}}};
+    struct uptime_writer writer;
+
+    uptime_writer_init(&writer, &arena, other_clock_ms);
+    uptime_writer_add(&writer, "web", &uptime);
+    service_log_merge(cluster->log, cluster->table, writer.root, cluster_view(cluster).wall_ms);
+}
+
+static void assert_recorded_ms(struct cluster *cluster, uint32_t expected_ms)
+{
+    uint32_t sum_ms = 0;
+
+    cluster_pass(cluster, 5000);
+    for (uint64_t i = 0; i < cluster->table->n_history; i++) {
+        const struct history *entry = history_get_entry(cluster->table, i);
+
+        sum_ms += entry->kind == HISTORY_OUTAGE ? entry->took_ms : 0;
+    }
+    assert_in_range(sum_ms + TOLERANCE_MS, expected_ms, expected_ms + 2 * TOLERANCE_MS);
+}
+
+static void lose_quorum(struct cluster *cluster, unsigned ms)
+{
+    cluster->silent[1] = cluster->silent[2] = true;
+    cluster_pass(cluster, ms);
+    cluster->silent[1] = cluster->silent[2] = false;
+    cluster_pass(cluster, 500);
+}
+
+static void test_the_log_of_the_holder_fills_the_time_without_a_quorum(void **state)
+{
+    lose_quorum(*state, 20000);
+    receive_log(*state, 30000);
+    assert_recorded_ms(*state, 0);
+}
+
+static void test_what_no_log_has_is_an_outage(void **state)
+{
+    lose_quorum(*state, 20000);
+    receive_log(*state, 5500);
+    assert_recorded_ms(*state, 15000);
+}
+
+static void test_a_holder_that_was_cut_off_does_not_refute_the_quorum(void **state)
+{
+    struct cluster *cluster = *state;
+
+    cluster->table->nodes[1].links[0].up = false;
+    cluster_pass(cluster, 20000);
+    cluster->table->nodes[1].links[0].up = true;
+    receive_log(cluster, 30000);
+    assert_recorded_ms(cluster, 19500);
+}
+
+static void test_a_step_of_the_clock_is_no_outage(void **state)
+{
+    struct cluster *cluster = *state;
+    struct api_view view = cluster_view(cluster);
+
+    view.wall_ms += 3600000;
+    view.now += 3000 * MS;
+    (void)service_log_poll(cluster->log, &view);
+    assert_in_range(periods_get_end_ms(&cluster->log->vips[0].uptime.served), view.wall_ms - 6000,
+                    view.wall_ms + 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_which_gaps_are_outages),
+        cmocka_unit_test_setup_teardown(test_the_log_of_the_holder_fills_the_time_without_a_quorum,
+                                        open_cluster, close_cluster),
+        cmocka_unit_test_setup_teardown(test_what_no_log_has_is_an_outage, open_cluster, close_cluster),
+        cmocka_unit_test_setup_teardown(test_a_holder_that_was_cut_off_does_not_refute_the_quorum,
+                                        open_cluster, close_cluster),
+        cmocka_unit_test_setup_teardown(test_a_step_of_the_clock_is_no_outage, open_cluster, close_cluster),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
