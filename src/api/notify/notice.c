@@ -8,23 +8,15 @@
 #include "api/api.h"
 #include "api/events/event.h"
 #include "api/events/move_cause.h"
-#include "api/notify/alert_rules.h"
 #include "api/notify/notice_alerts.h"
-#include "api/notify/notices.h"
+#include "api/notify/notice_parts.h"
 #include "api/request/call.h"
 #include "api/request/object.h"
-#include "api/status/doctor.h"
-#include "api/status/summary.h"
-#include "api/request/link_holder.h"
-#include "api/vip/served.h"
 #include "base/buffer.h"
 #include "base/utf8.h"
-#include "wire/value.h"
 
 #define ITEM_VIP_NAMES_MAX 8 /* the most VIPs that one line of a notification names */
-#define LISTED_OWNERS_MAX 20 /* If more VIPs than this are held, a notification omits their owners. */
 #define NOTICE_BODY_SIZE 16384
-#define NAMED_DOUBTS_MAX 16
 
 /* Appends a VIP to the list in item->text, as "web (10.1.0.50)". A VIP whose name is its address appears
  * once. */
@@ -100,135 +92,6 @@ static void describe_move_item(const struct table *table, struct notice_item *it
     }
 }
 
-static void count_vips_by_state(struct notice *notice)
-{
-    const struct api_view *view = notice->view;
-    uint32_t counts[VIP_STATES_N] = {0};
-
-    for (int slot = 0; slot < view->table->vips_end; slot++) {
-        if (!notice_filter_matches_vip(view->table, notice->receiver, slot)) {
-            continue;
-        }
-        counts[notice_get_vip_state(view, slot)]++;
-    }
-    notice->held = counts[VIP_HELD];
-    notice->moving = counts[VIP_MOVING] + counts[VIP_ATTACHING];
-    notice->unheld = counts[VIP_UNHELD];
-    notice->disabled = counts[VIP_DISABLED];
-}
-
-static const struct notice_item *find_outage_item(const struct notice *notice)
-{
-    FOR_FIRST(item, notice->items, notice->n_items) {
-        if (item->entry->kind == HISTORY_OUTAGE) {
-            return item;
-        }
-    }
-    return NULL;
-}
-
-/* Writes a line like "Current owners: web on b, db on c", unless too many VIPs are held. */
-static void write_vip_owners(const struct notice *notice, struct buffer *text)
-{
-    const struct table *table = notice->view->table;
-    bool is_first = true;
-    char why[API_EXPLANATION_SIZE];
-
-    if (notice->held == 0 || notice->held > LISTED_OWNERS_MAX) {
-        return;
-    }
-    for (int slot = 0; slot < table->vips_end; slot++) {
-        const struct vip *vip = &table->vips[slot];
-
-        if (notice_filter_matches_vip(table, notice->receiver, slot) &&
-            api_get_vip_state(notice->view, slot, why) == VIP_HELD) {
-            buffer_print(text, "%s%s on %s", is_first ? "  Current owners: " : ", ", vip->name,
-                         api_get_node_name(table, vip->owner));
-            is_first = false;
-        }
-    }
-    if (!is_first) {
-        buffer_append(text, "\n");
-    }
-}
-
-static void write_indented_line_if_not_empty(const char *line, struct buffer *text)
-{
-    if (line != NULL) {
-        buffer_print(text, "    %s\n", line);
-    }
-}
-
-/* Writes one of the cluster's problems: its cause, the command to run, and its effect. */
-static void write_problem(const struct listed_finding *problem, struct buffer *text)
-{
-    const struct finding *details = &problem->details;
-
-    buffer_print(text, "  ! %s\n", problem->message);
-    write_indented_line_if_not_empty(details->command, text);
-    write_indented_line_if_not_empty(details->effect, text);
-    if (details->command == NULL || details->advice == NULL || !streq(details->advice, details->command)) {
-        write_indented_line_if_not_empty(details->advice, text);
-    }
-}
-
-/* Writes the cluster's current problems, with the same wording as `vipctl status`. */
-static void write_current_problems(const struct notice *notice, struct buffer *text)
-{
-    struct value_arena arena;
-    const struct api_call call = API_INTERNAL_CALL(notice->view, &arena);
-
-    value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
-    const struct listed_finding *problem = api_list_problems(&call, notice->receiver);
-    if (problem == NULL) {
-        buffer_append(text, "  No problems\n");
-    }
-    bool has_vip_filter = notice->receiver->vips[0] != '\0' || notice->receiver->groups[0] != '\0' ||
-                          notice->receiver->nodes[0] != '\0';
-    if (notice->is_about_quorum && !has_vip_filter) {
-        const struct summary summary = api_summarise_problems(&call, problem);
-
-        if (summary.text != NULL) {
-            buffer_print(text, "  %s\n", summary.text);
-        }
-    }
-    for (; problem != NULL; problem = problem->next) {
-        if (!problem->is_duplicate) {
-            write_problem(problem, text);
-        }
-    }
-    value_arena_close(&arena);
-}
-
-static void write_current_cluster_state(struct notice *notice, struct buffer *text)
-{
-    buffer_print(text, "\nNow\n");
-    if (notice->unheld == 0 && notice->moving == 0 && notice->held > 0) {
-        if (notice->held == 1) {
-            buffer_append(text, "  The VIP is held\n");
-        } else {
-            buffer_print(text, "  All %u VIPs are held\n", notice->held);
-        }
-    } else if (notice->held + notice->moving + notice->unheld > 0) {
-        buffer_print(text, "  %u VIP%s held, %u moving, %u not held\n", notice->held, plural(notice->held),
-                     notice->moving, notice->unheld);
-    }
-    write_vip_owners(notice, text);
-    write_current_problems(notice, text);
-}
-
-static bool has_open_page(const struct notice *notice)
-{
-    const struct table *table = notice->view->table;
-
-    FOR_FIRST(alert, table->alerts.items, table->alerts.n) {
-        if (alert->severity == SEVERITY_CRITICAL && alert->ended_ms == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void write_event_list(const struct notice *notice, struct buffer *text)
 {
     buffer_print(text, "What happened\n");
@@ -247,171 +110,8 @@ static void write_event_list(const struct notice *notice, struct buffer *text)
     if (notice->unheld > 0) {
         buffer_append(text, "  Some VIPs are not held by any node\n");
     } else {
-        buffer_append(text, has_open_page(notice) ? "  The reported outage is over\n"
-                                                  : "  Every VIP is held again\n");
-    }
-}
-
-/* Returns the name of the node whose failure the item reports, or NULL. */
-static const char *get_failed_node(const struct notice_item *item)
-{
-    if (item->alert == NULL) {
-        bool is_failure = item->entry->kind == HISTORY_FENCE && item->severity >= SEVERITY_WARNING;
-        return is_failure ? item->entry->subject : NULL;
-    }
-    bool has_failed = streq(item->alert->name, ALERT_NAME_NODE_DOWN) &&
-                      problem_cause_from_string(item->alert->cause) != PROBLEM_NODE_STOPPED;
-    return has_failed && !item->over ? item->alert->node : NULL;
-}
-
-/* Appends `prefix` and "node a failed", "nodes a and b failed" or "3 nodes failed" to `title`. Returns false,
- * and appends nothing, if the notification reports no failed node. */
-static bool write_failed_nodes(const struct notice *notice, const char *prefix, struct buffer *title)
-{
-    const char *names[2] = {"", ""};
-    unsigned n_failed = 0;
-
-    FOR_FIRST(item, notice->items, notice->n_items) {
-        if (get_failed_node(item) != NULL) {
-            if (n_failed < LENGTH(names)) {
-                names[n_failed] = get_failed_node(item);
-            }
-            n_failed++;
-        }
-    }
-    if (n_failed == 1) {
-        buffer_print(title, "%snode %s failed", prefix, names[0]);
-    } else if (n_failed == 2) {
-        buffer_print(title, "%snodes %s and %s failed", prefix, names[0], names[1]);
-    } else if (n_failed > 2) {
-        buffer_print(title, "%s%u nodes failed", prefix, n_failed);
-    }
-    return n_failed > 0;
-}
-
-static uint32_t count_moved_vips(const struct notice *notice)
-{
-    uint32_t n_moved = 0;
-
-    FOR_FIRST(item, notice->items, notice->n_items) {
-        if (item->entry->kind == HISTORY_MOVE) {
-            n_moved += item->n;
-        }
-    }
-    return n_moved;
-}
-
-/* Appends the most severe item to `title`, and counts the others. The ends of problems are left out. */
-static void write_worst_item(const struct notice *notice, struct buffer *title)
-{
-    const struct notice_item *worst = notice->items;
-    unsigned n_items = 0;
-
-    FOR_FIRST(item, notice->items, notice->n_items) {
-        if (item->over && item->severity >= SEVERITY_WARNING) {
-            continue;
-        }
-        if (n_items == 0 || item->severity > worst->severity) {
-            worst = item;
-        }
-        n_items++;
-    }
-    buffer_print(title, "%.150s", worst->text);
-    if (n_items > 1) {
-        buffer_print(title, ", and %u more", n_items - 1);
-    }
-}
-
-/* Returns how many VIPs the message announces as held by no node. */
-static uint32_t count_announced_down_vips(const struct notice *notice)
-{
-    uint32_t n_vips = 0;
-
-    if (notice->resolves) {
-        return 0;
-    }
-    for (unsigned i = 0; i < notice->n_alerts; i++) {
-        const struct alert *alert = notice->alerts[i];
-
-        if (!streq(alert->name, ALERT_NAME_VIP_DOWN)) {
-            continue;
-        }
-        if (alert->subject_kind == ALERT_SUBJECT_NONE) {
-            return notice->unheld + notice->moving; /* This alert stands for many VIPs. */
-        }
-        n_vips++;
-    }
-    return n_vips;
-}
-
-static void write_title_of_resolution(const struct notice *notice, struct buffer *title)
-{
-    const struct alert *remaining = notice_find_remaining_alert(notice);
-
-    buffer_print(title, "%s%.100s", remaining == NULL ? "resolved: " : "", notice->items[0].text);
-    if (notice->n_alerts > 1) {
-        buffer_print(title, ", and %u more", notice->n_alerts - 1);
-    }
-    if (remaining != NULL) {
-        buffer_print(title, "; still open: %s", remaining->summary);
-    }
-}
-
-/* Appends what has failed, and what has become of the VIPs. Returns false if no node has failed. */
-static bool write_failover(const struct notice *notice, struct buffer *title)
-{
-    uint32_t n_moved = count_moved_vips(notice);
-
-    if (!write_failed_nodes(notice, "", title)) {
-        return false;
-    }
-    if (n_moved > 0) {
-        buffer_print(title, "; %u VIP%s moved, %s", n_moved, plural(n_moved),
-                     notice->moving + notice->unheld == 0 ? "all are held" : "not all are held yet");
-    }
-    return true;
-}
-
-static void write_title_of_events(struct notice *notice, struct buffer *title)
-{
-    const struct notice_item *outage = find_outage_item(notice);
-
-    if (outage != NULL) {
-        buffer_print(title, "%s", outage->text);
-    } else if (notice->over && notice->n_items == 0 && (notice->unheld > 0 || has_open_page(notice))) {
-        buffer_append(title, "resolved: the reported outage is over"); /* Other VIPs have their own alerts. */
-    } else if (notice->over) {
-        buffer_print(title, "resolved: %s",
-                     notice->n_items > 0 ? notice->items[notice->n_items - 1].text
-                                         : "every VIP is held again");
-    } else if (!write_failover(notice, title) && notice->n_items > 0) {
-        write_worst_item(notice, title);
-    }
-}
-
-static void write_notice_title(struct notice *notice)
-{
-    struct buffer title = {.bytes = notice->title, .size = sizeof notice->title};
-    uint32_t n_down = count_announced_down_vips(notice);
-    bool has_page = notice->n_alerts > 0 && notice->alerts[0]->severity == SEVERITY_CRITICAL;
-
-    buffer_print(&title, "[%s] ", notice->view->table->cluster);
-    if (notice->test) {
-        buffer_print(&title, "test of notification %s", notice->receiver->name);
-        if (n_down == 0 && notice->n_alerts == 0) {
-            return;
-        }
-        buffer_append(&title, "; "); /* No other message reports these problems before their end. */
-    }
-    if (notice->resolves) {
-        write_title_of_resolution(notice, &title);
-    } else if (n_down > 0) {
-        buffer_print(&title, "DOWN: %u VIP%s not held by any node", n_down, n_down == 1 ? " is" : "s are");
-        write_failed_nodes(notice, "; ", &title);
-    } else if (has_page) {
-        write_worst_item(notice, &title);
-    } else {
-        write_title_of_events(notice, &title);
+        buffer_append(text, notice_has_open_page(notice) ? "  The reported outage is over\n"
+                                                         : "  Every VIP is held again\n");
     }
 }
 
@@ -522,7 +222,7 @@ static void describe_notice_items(struct notice *notice)
     }
 }
 
-static struct notice *allocate_notice(const struct api_view *view, const struct receiver *receiver)
+struct notice *notice_allocate(const struct api_view *view, const struct receiver *receiver)
 {
     struct notice *notice = calloc(1, sizeof *notice + NOTICE_BODY_SIZE);
 
@@ -545,13 +245,13 @@ static struct notice *allocate_notice(const struct api_view *view, const struct 
 struct notice *notice_compose_lost_resolution(const struct api_view *view, const struct receiver *receiver,
                                               const struct alert *const *alerts, unsigned n_alerts)
 {
-    struct notice *notice = allocate_notice(view, receiver);
+    struct notice *notice = notice_allocate(view, receiver);
 
     if (notice == NULL) {
         return NULL;
     }
     notice_add_lost_alerts(notice, alerts, n_alerts);
-    count_vips_by_state(notice);
+    notice_count_vips_by_state(notice);
     notice->severity = alerts[0]->severity;
     notice->over = true;
     TEXT_PRINT(notice->id, "%.130s-lost-%ju", notice->incident, view->daemon->id);
@@ -564,119 +264,9 @@ struct notice *notice_compose_lost_resolution(const struct api_view *view, const
     return notice;
 }
 
-/* A member that holds a VIP reports its faults itself, or its leader does. */
-static bool is_held_by_other_member(const struct api_view *view, int slot,
-                                    const struct answered_owners *answered)
-{
-    const struct vip *vip = &view->table->vips[slot];
-    uint64_t owners = vip->settings.stateless ? answered->of_stateless : answered->of_exclusive;
-
-    return api_get_link_holder(view, slot) == SLOT_NONE && vip->owner != SLOT_NONE &&
-           has_bit(owners, vip->owner);
-}
-
-bool notice_find_vips_in_doubt(const struct api_view *view, const struct answered_owners *answered,
-                               uint64_t ret[VIPS_MAX / 64])
-{
-    AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
-    const struct api_call call = API_INTERNAL_CALL(view, &arena);
-    struct served_scan scan;
-    bool has_any = false;
-
-    memset(ret, 0, VIPS_MAX / 8);
-    api_begin_served_scan(&call, &scan);
-    FOR_VIPS(slot, vip, view->table) {
-        if (!vip->settings.enabled || is_held_by_other_member(view, slot, answered)) {
-            continue;
-        }
-        if (api_judge_served(&call, &scan, slot).state != SERVED_YES) {
-            bitset_assign(ret, slot, true);
-            has_any = true;
-        }
-    }
-    return has_any;
-}
-
-static void name_doubted_vips(struct notice *notice, const uint64_t *doubted)
-{
-    const struct table *table = notice->view->table;
-    struct buffer names = buffer_from_array(notice->doubted_vips, sizeof notice->doubted_vips);
-    unsigned n_vips = 0;
-
-    FOR_VIPS(slot, vip, table) {
-        if (!bitset_test(doubted, slot) || !notice_filter_matches_vip(table, notice->receiver, slot)) {
-            continue;
-        }
-        if (n_vips < NAMED_DOUBTS_MAX) {
-            buffer_append(buffer_append_separator(&names, ", "), vip->name);
-        }
-        n_vips++;
-    }
-    if (n_vips > NAMED_DOUBTS_MAX) {
-        buffer_print(&names, ", and %u more", n_vips - NAMED_DOUBTS_MAX);
-    }
-    if (n_vips > 0) {
-        buffer_print(&notice->text, "  %s may be down: %s\n", n_vips == 1 ? "This VIP" : "These VIPs",
-                     notice->doubted_vips);
-    }
-}
-
-struct notice *notice_compose_quorum_message(const struct api_view *view, const struct receiver *receiver,
-                                             const struct quorum_message *message)
-{
-    const char *cluster = view->table->cluster;
-    const char *node = view->daemon->node;
-    struct notice *notice = allocate_notice(view, receiver);
-
-    if (notice == NULL) {
-        return NULL;
-    }
-    count_vips_by_state(notice);
-    notice->is_about_quorum = true;
-    notice->quorum_lost_ms = message->since_ms;
-    notice->severity = message->severity;
-    notice->over = message->is_over;
-    notice->has_warned = message->has_warned;
-    TEXT_PRINT(notice->incident, "%.40s-%.40s-quorum-%ju", cluster, receiver->name, view->daemon->id);
-    TEXT_PRINT(notice->id, "%.110s-%jd-%d%s", notice->incident, message->since_ms, message->is_over,
-               message->severity == SEVERITY_WARNING ? "-warning" : "");
-    if (message->n_updates > 0) {
-        size_t len = strlen(notice->id);
-
-        snprintf(notice->id + len, sizeof notice->id - len, "-%u", message->n_updates);
-    }
-    if (message->n_recoveries > 0) {
-        size_t len = strlen(notice->id);
-
-        snprintf(notice->id + len, sizeof notice->id - len, "-again-%u", message->n_recoveries);
-    }
-    buffer_print(&notice->text, "What happened\n  %s  node %s lost its quorum\n\nNow\n",
-                 CLOCK_TEXT(message->since_ms, "%T"), node);
-    if (message->has_left) {
-        TEXT_PRINT(notice->title, "[%s] resolved: node %s has left the cluster", cluster, node);
-        buffer_append(&notice->text, "  The cluster has gone on without this node\n");
-    } else if (message->is_over && message->lacks_quorum) {
-        TEXT_PRINT(notice->title, "[%s] resolved: all VIPs are served again, but node %s still has no quorum",
-                   cluster, node);
-        write_current_problems(notice, &notice->text);
-    } else if (message->is_over) {
-        TEXT_PRINT(notice->title, "[%s] resolved: node %s has a quorum again", cluster, node);
-        buffer_append(&notice->text, "  The node has a quorum\n");
-    } else if (message->severity == SEVERITY_WARNING) {
-        TEXT_PRINT(notice->title, "[%s] node %s has no quorum, but all VIPs are served", cluster, node);
-        write_current_problems(notice, &notice->text);
-    } else {
-        TEXT_PRINT(notice->title, "[%s] node %s has no quorum: VIPs may be down", cluster, node);
-        name_doubted_vips(notice, message->doubted_vips);
-        write_current_problems(notice, &notice->text);
-    }
-    buffer_print(&notice->text, "\nFor details, run vipctl status on %s\n", node);
-    return notice;
-}
-
 struct notice *notice_compose_repetition(const struct api_view *view, const struct receiver *receiver)
 {
-    struct notice *notice = allocate_notice(view, receiver);
+    struct notice *notice = notice_allocate(view, receiver);
 
     if (notice == NULL) {
         return NULL;
@@ -688,8 +278,8 @@ struct notice *notice_compose_repetition(const struct api_view *view, const stru
         return NULL;
     }
     if (notice->n_alerts > 0 && notice->alerts[0]->severity == SEVERITY_CRITICAL) {
-        count_vips_by_state(notice);
-        write_current_cluster_state(notice, &notice->text);
+        notice_count_vips_by_state(notice);
+        notice_write_cluster_state(notice, &notice->text);
     }
     return notice;
 }
@@ -728,7 +318,7 @@ static void write_incident_of_past_outage(struct notice *notice)
 
 struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver)
 {
-    struct notice *notice = allocate_notice(view, receiver);
+    struct notice *notice = notice_allocate(view, receiver);
 
     if (notice == NULL) {
         return NULL;
@@ -736,17 +326,17 @@ struct notice *notice_compose_message(const struct api_view *view, const struct 
     notice_collect_alerts(notice);
     collect_notice_items(notice);
     describe_notice_items(notice);
-    count_vips_by_state(notice);
+    notice_count_vips_by_state(notice);
     set_notice_severity_and_flags(notice);
     write_incident_of_past_outage(notice);
     write_event_list(notice, &notice->text);
-    write_current_cluster_state(notice, &notice->text);
+    notice_write_cluster_state(notice, &notice->text);
     buffer_print(
         &notice->text,
         "\nFor details, run vipctl status on any node, for example on %s\nCluster %s, %s; sent by %s to %s\n",
         view->daemon->node, view->table->cluster, CLOCK_TEXT(view->wall_ms, "%F %T %Z"), view->daemon->node,
         receiver->name);
-    write_notice_title(notice);
+    notice_write_title(notice);
     utf8_replace_controls(notice->title, ' '); /* The title may have been truncated within a character. */
     return notice;
 }
