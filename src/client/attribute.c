@@ -1,7 +1,7 @@
 /* Describes the attributes of objects (table/attribute/attribute.h) to users of the client library. */
 
 #include "table/attribute/type.h"
-#include "table/service_text.h"
+#include "table/service/service_text.h"
 
 #include "vipd/client.h"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "daemon/cluster/yield.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 /* A node that has a leader is about to apply its log, unless a disk commits nothing. */
 #define CATCH_UP_WAIT_MS 3000

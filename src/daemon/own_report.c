@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "daemon/timer.h"
-#include "table/blocked.h"
-#include "table/dead_ports.h"
+#include "table/vip/blocked.h"
+#include "table/vip/dead_ports.h"
 
 struct own_report
 {

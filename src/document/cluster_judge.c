@@ -9,8 +9,8 @@
 #include "document/cluster_read_private.h"
 
 #include "table/compact_spec.h"
-#include "table/vip_texts.h"
-#include "table/vmac.h"
+#include "table/vip/vip_texts.h"
+#include "table/vip/vmac.h"
 
 /* ------------------------------------------------------------------ slots */
 

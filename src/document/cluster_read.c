@@ -9,8 +9,8 @@
 
 #include "base/retired_setting.h"
 #include "table/compact_spec.h"
-#include "table/route.h"
-#include "table/service_text.h"
+#include "table/vip/route.h"
+#include "table/service/service_text.h"
 #include "table/target.h"
 #include "table/zone.h"
 

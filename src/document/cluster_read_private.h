@@ -10,7 +10,7 @@
 #include <strings.h>
 
 #include "document/cluster_document.h"
-#include "table/service_judge.h"
+#include "table/service/service_judge.h"
 
 /* For qsort(): lists whose order says nothing have that of the slots. */
 int cluster_compare_slots(const void *a, const void *b);

@@ -1,5 +1,5 @@
 /* Reads and validates the services of a cluster document or a request.
- * The attributes are defined in table/service_text.c. In a document, those of the health
+ * The attributes are defined in table/service/service_text.c. In a document, those of the health
  * check are in the nested map `check`; in a request they are next to the others. */
 
 #include <errno.h>
@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "document/cluster_read_private.h"
-#include "table/service_host.h"
-#include "table/service_pool.h"
-#include "table/service_text.h"
+#include "table/service/service_host.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_text.h"
 
 /* ------------------------------------------------------------------ reading one service */
 

@@ -67,7 +67,7 @@ struct draft_group
     struct place at;
 };
 
-/* The routes or the rules of a VIP, each in the syntax of table/route.h. */
+/* The routes or the rules of a VIP, each in the syntax of table/vip/route.h. */
 struct draft_route_list
 {
     const char **of;

@@ -1,4 +1,4 @@
-/* Makes the VIPs of the draft stateless, as far as a cluster allows that (table/stateless.h). */
+/* Makes the VIPs of the draft stateless, as far as a cluster allows that (table/vip/stateless.h). */
 
 #include "import/import_private.h"
 

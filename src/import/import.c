@@ -9,7 +9,7 @@
 #include <strings.h>
 
 #include "import/import_private.h"
-#include "table/service_text.h"
+#include "table/service/service_text.h"
 
 struct import *import_new(const struct import_access *access, const char *cluster)
 {

@@ -11,10 +11,10 @@ endif()
 # are almost half of it, and the daemon would keep them in locked memory. A build without llvm-strip works all the same.
 find_program(VIPD_LLVM_STRIP NAMES llvm-strip llvm-strip-14)
 
-# Makes TARGET_skeleton of src/io/NAME/NAME.bpf.c. Further arguments are the headers of src/ that it includes.
+# Makes TARGET_skeleton of src/io/FOLDER/NAME.bpf.c. Further arguments are the headers of src/ that it includes.
 # -mcpu=v1 was the default before clang 20. Linux 6.1 and 6.12 reject the code of later instruction sets from a process without CAP_PERFMON.
-function(bpf_skeleton target clang name)
-  set(source ${PROJECT_SOURCE_DIR}/src/io/${name}/${name}.bpf.c)
+function(bpf_skeleton target clang folder name)
+  set(source ${PROJECT_SOURCE_DIR}/src/io/${folder}/${name}.bpf.c)
   set(dir ${PROJECT_BINARY_DIR}/${target})
   file(MAKE_DIRECTORY ${dir})
   list(TRANSFORM ARGN PREPEND ${PROJECT_SOURCE_DIR}/src/ OUTPUT_VARIABLE headers)
@@ -51,9 +51,9 @@ endfunction()
 
 # Makes the targets PREFIXfence_skeleton and PREFIXbalance_skeleton with that compiler.
 function(bpf_skeletons prefix clang)
-  bpf_skeleton(${prefix}fence ${clang} fence io/fence/map.h io/fence/lease.bpf.h io/fence/relay.bpf.h io/fence/kept_map.h io/fence/kept.bpf.h
-    io/fence/ports_map.h io/fence/ports.bpf.h io/fence/watched_map.h io/fence/watched.bpf.h)
-  file(GLOB parts RELATIVE ${PROJECT_SOURCE_DIR}/src CONFIGURE_DEPENDS src/io/balance/*.bpf.h)
-  bpf_skeleton(${prefix}balance ${clang} balance io/balance/map.h io/balance/flow_open.h ${parts} io/fence/map.h io/fence/lease.bpf.h io/fence/relay.bpf.h placement/slot_hash.h)
+  file(GLOB fence RELATIVE ${PROJECT_SOURCE_DIR}/src CONFIGURE_DEPENDS src/io/fence/ebpf/*.bpf.h src/io/fence/ebpf/*map.h)
+  bpf_skeleton(${prefix}fence ${clang} fence/ebpf fence ${fence})
+  file(GLOB balance RELATIVE ${PROJECT_SOURCE_DIR}/src CONFIGURE_DEPENDS src/io/balance/*.bpf.h)
+  bpf_skeleton(${prefix}balance ${clang} balance balance io/balance/map.h io/balance/flow_open.h ${balance} ${fence} placement/slot_hash.h)
 endfunction()
 bpf_skeletons("" ${VIPD_CLANG})

@@ -6,8 +6,8 @@
 
 #include "ownership/core.h"
 #include "placement/plan.h"
-#include "table/last_resort.h"
-#include "table/stateless.h"
+#include "table/vip/last_resort.h"
+#include "table/vip/stateless.h"
 #include "table/timing.h"
 
 #define NEVER UINT64_MAX
@@ -801,7 +801,7 @@ struct core
         uint64_t idle_index; /* the last log entry with which a scan has found nothing to watch */
         struct trial
         {
-            uint64_t moved;        /* the move that is on trial (table/fallback.h) */
+            uint64_t moved;        /* the move that is on trial (table/vip/fallback.h) */
             time_ns running_since; /* 0 while the VIP's units do not run */
         } vips[VIPS_MAX];
     } unit_trials;

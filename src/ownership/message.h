@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "table/early_move.h"
+#include "table/vip/early_move.h"
 #include "table/limits.h"
 #include "table/table.h"
 
@@ -181,7 +181,7 @@ struct heartbeat
     uint64_t stand_in_vips; /* the stateless VIPs that it owns, but leaves to a fitter node, in the same form */
     uint8_t stand_in;       /* one more than the slot of such a node, or 0 */
     uint64_t supporting_standbys; /* the standbys whose acks it has (acking_standbys.h) */
-    bool has_unleased_address; /* While a revocation is open (table/kind_change.h): it may have an address that N2 forbids. */
+    bool has_unleased_address; /* While a revocation is open (table/vip/kind_change.h): it may have an address that N2 forbids. */
     struct stopped_servers stopped;
     struct stateless_report stateless;
     uint64_t trial_index; /* the earliest move to it that is on trial for its clients (holder/trial.c), or 0 */

@@ -10,9 +10,9 @@
 #include "base/backoff.h"
 #include "table/command.h"
 #include "table/condition.h"
-#include "table/early_move.h"
+#include "table/vip/early_move.h"
 #include "table/limits.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 #include "table/table.h"
 
 /* Since when a node could have held a VIP without a break, by the leader's clock, and how often in a row it could not. */
@@ -36,7 +36,7 @@ struct plan_input
     const struct stopped_servers *stopped; /* by node; NULL = none */
     const int8_t *homes; /* by VIP slot: the node that it was on before the whole cluster was started and shall go back to, or
                           * SLOT_NONE; NULL = none has one */
-    const struct link_holdings *link_holdings; /* the stateless VIPs that nodes serve without a quorum (table/stateless.h); NULL = none */
+    const struct link_holdings *link_holdings; /* the stateless VIPs that nodes serve without a quorum (table/vip/stateless.h); NULL = none */
     const uint64_t *served_in_absence; /* bit set over the stateless VIPs that a silent or fenced owner still serves; NULL = none */
     bool rebalance; /* VIPs that are well where they are may be moved for the sake of even loads */
     bool patient; /* A VIP that is new or on a drained node may wait for a better node whose first results are still missing. */

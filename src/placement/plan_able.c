@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "table/blocked.h"
+#include "table/vip/blocked.h"
 #include "table/lookup.h"
 #include "placement/plan_private.h"
 #include "table/managed.h"

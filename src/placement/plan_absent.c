@@ -2,9 +2,9 @@
  * (docs/design/stateless.md#the-table-follows). */
 
 #include "placement/plan_private.h"
-#include "table/last_resort.h"
+#include "table/vip/last_resort.h"
 #include "table/lookup.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 static bool may_vip_stay(const struct plan *plan, int slot, int owner)
 {

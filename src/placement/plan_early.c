@@ -2,7 +2,7 @@
  * (docs/design/early-moves.md). */
 
 #include "placement/plan_private.h"
-#include "table/dead_ports.h"
+#include "table/vip/dead_ports.h"
 
 void plan_collect_stopped_servers(struct plan *plan)
 {

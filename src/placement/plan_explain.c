@@ -1,7 +1,7 @@
 /* Why a node is, or is not, the owner that the planner wants for a VIP: at which step of the ladder (plan.c) it was left out. */
 
 #include "placement/plan_private.h"
-#include "table/refusal.h"
+#include "table/vip/refusal.h"
 
 enum condition_kind plan_find_condition(const struct plan *plan, int slot, int node)
 {

@@ -2,9 +2,9 @@
  * table_passing()), those with a weight lower its preference. */
 
 #include "placement/plan_private.h"
-#include "table/preference.h"
+#include "table/vip/preference.h"
 #include "table/role_bar.h"
-#include "table/track.h"
+#include "table/vip/track.h"
 
 uint64_t plan_lowering(const struct table *table)
 {

@@ -1,9 +1,9 @@
 /* Places a stateless VIP that no fit node can hold (docs/design/placement.md#the-last-resort). */
 
 #include "placement/plan_private.h"
-#include "table/last_resort.h"
-#include "table/stateless.h"
-#include "table/track.h"
+#include "table/vip/last_resort.h"
+#include "table/vip/stateless.h"
+#include "table/vip/track.h"
 
 /* The best nodes that have been found for a VIP so far. */
 struct choice

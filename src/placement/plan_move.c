@@ -1,11 +1,11 @@
 /* The moves that lead to the wanted placement, and the reason of each. */
 
 #include "placement/plan_private.h"
-#include "table/blocked.h"
-#include "table/fallback.h"
-#include "table/last_resort.h"
+#include "table/vip/blocked.h"
+#include "table/vip/fallback.h"
+#include "table/vip/last_resort.h"
 #include "table/managed.h"
-#include "table/refusal.h"
+#include "table/vip/refusal.h"
 #include "table/role.h"
 
 /* Returns whether the move only records that another node has taken the unit from an owner that did not serve it. */

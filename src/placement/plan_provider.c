@@ -1,12 +1,12 @@
 /* Places VIPs whose move has failed at their provider or in their units. Such a VIP belongs on the node where
- * it worked, even if that node is drained (table/fallback.h). This file also defers planned moves until a dry
- * run of the attach program has passed on their target. See docs/design/provider-addresses.md. */
+ * it worked, even if that node is drained (table/vip/fallback.h). This file also defers planned moves until a
+ * dry run of the attach program has passed on their target. See docs/design/provider-addresses.md. */
 
 #include <string.h>
 
 #include "placement/plan_private.h"
-#include "table/fallback.h"
-#include "table/provider.h"
+#include "table/vip/fallback.h"
+#include "table/vip/provider.h"
 
 bool plan_has_attach_failed(const struct vip *vip)
 {

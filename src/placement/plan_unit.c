@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "placement/plan_private.h"
-#include "table/preference.h"
-#include "table/stateless.h"
+#include "table/vip/preference.h"
+#include "table/vip/stateless.h"
 
 /* ------------------------------------------------------------------ forming them */
 

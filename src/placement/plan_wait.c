@@ -2,7 +2,7 @@
 
 #include "placement/plan_private.h"
 #include "table/lookup.h"
-#include "table/track.h"
+#include "table/vip/track.h"
 
 /* Nothing but that stands between the VIP and the node. */
 static bool lacks_results_only(const struct plan *plan, int vip, int node)

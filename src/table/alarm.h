@@ -2,9 +2,9 @@
 #define VIPD_TABLE_ALARM_H
 
 /* An alarm is raised when no backend of a service passes its health check, or when a role check does not pass
- * on exactly one node or backend. A role check (table/role.h) tests for a role such as that of a database's
- * primary. The table stores the alarm that was last reported, so that each change causes one event in the
- * history, whichever node leads. */
+ * on exactly one node or backend. A role check (table/role.h) tests for a role such as that of a
+ * database's primary. The table stores the alarm that was last reported, so that each change causes one event
+ * in the history, whichever node leads. */
 
 #include <stdbool.h>
 #include <stdint.h>

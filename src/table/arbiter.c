@@ -1,7 +1,7 @@
 #include "table/arbiter.h"
 
 #include "table/lookup.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 bool arbiter_is_unset(const struct settings *settings)
 {

@@ -4,7 +4,7 @@
 /* This module decides which nodes announce a routed VIP by BGP, and with which kernel route. See
  * docs/design/routed-vips.md. */
 
-#include "table/route.h"
+#include "table/vip/route.h"
 
 /* Returns whether two lists of BGP neighbors are equal, including their order and session states. */
 bool neighbors_equal(const struct neighbor *a, unsigned n_a, const struct neighbor *b, unsigned n_b);

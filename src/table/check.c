@@ -4,7 +4,7 @@
 
 #include "table/apply/apply.h"
 #include "table/arbiter.h"
-#include "table/community.h"
+#include "table/vip/community.h"
 #include "table/detail.h"
 #include "table/target.h"
 #include "table/timing.h"

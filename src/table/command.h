@@ -58,8 +58,8 @@ enum command_type
     COMMAND_PAIR,        /* It sets or withdraws the terms of a pair (table/pair.h). Since format 6. */
     COMMAND_ALARM,       /* It records the state of a service's backends, or of a role (table/alarm.h). Since format 6. */
     COMMAND_LONG_LEASE,  /* It begins the next phase of long leases (table/long_lease.h). Since format 6. */
-    COMMAND_SERVING,     /* It records whether held VIPs serve their clients (table/serving.h). Since format 7. */
-    COMMAND_KINDS,       /* It confirms the changes of the VIPs' kinds (table/kind_change.h). Since format 9. */
+    COMMAND_SERVING,     /* It records whether held VIPs serve their clients (table/vip/serving.h). Since format 7. */
+    COMMAND_KINDS,       /* It confirms the changes of the VIPs' kinds (table/vip/kind_change.h). Since format 9. */
     COMMAND_UNDO,        /* It records the leader's verdict on a document (table/last_apply.h). Since format 10. */
 #if VIPD_PRETEND_FORMAT
     COMMAND_MARK = 250, /* the command that a pretended next version has: leaves a text in the table */
@@ -84,7 +84,7 @@ enum serving_change
 {
     SERVING_OUTAGE_BEGINS = 0, /* The VIPs are held, but not serving. */
     SERVING_OUTAGE_ENDS,
-    SERVING_TRIAL_PASSED, /* Their units run on the new owner (table/fallback.h). */
+    SERVING_TRIAL_PASSED, /* Their units run on the new owner (table/vip/fallback.h). */
     SERVING_UNIT_FAILURES_EXPIRE, /* The nodes on which their units have failed are forgotten (since format 8). */
     SERVING_UNHELD_SINCE, /* It sets or clears their `unheld_since_ms`. Only vipd 0.9 proposes this. */
 };
@@ -239,7 +239,7 @@ enum node_set
     NODE_SET_NAME = 1 << 2, /* since format 2 */
 };
 
-/* What a command asks for if another host has the address of one of its VIPs (table/first_probe.h). */
+/* What a command asks for if another host has the address of one of its VIPs (table/vip/first_probe.h). */
 enum probe_rule
 {
     PROBE_RULE_NONE = 0,  /* nothing; before format 6, no command has another rule */

@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "table/units.h"
+#include "table/vip/units.h"
 
 const char *condition_get_code(enum condition_kind kind, enum condition_view view)
 {

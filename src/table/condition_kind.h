@@ -84,7 +84,7 @@ enum __attribute__((packed)) condition_kind
     CONDITION_VMAC_TAKEN,
     CONDITION_VMAC_DEFENDED,
     CONDITION_ADDRESS_TAKEN,
-    CONDITION_ADDRESS_TAKEN_FIRST, /* See table/first_probe.h. */
+    CONDITION_ADDRESS_TAKEN_FIRST, /* See table/vip/first_probe.h. */
     CONDITION_EVERY_ADDRESS_TAKEN,
     CONDITION_ADDRESS_YIELDED,
     CONDITION_ADDRESS_DEFENDED,

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "table/limits.h"
-#include "table/vip.h"
+#include "table/vip/vip.h"
 
 enum history_kind
 {
@@ -91,7 +91,7 @@ enum history_kind
     HISTORY_REPAIRED, /* The provider did not send the VIP to its owner `to`, whose program has corrected that. */
     HISTORY_UNIT_FAILS, /* A unit of the VIP does not run on its owner `to`. */
     HISTORY_UNIT_RUNS,
-    HISTORY_NOT_SERVING, /* Since format 7. The VIP is held by `from`, but is not serving (table/serving.h). */
+    HISTORY_NOT_SERVING, /* Since format 7. The VIP is held by `from`, but is not serving (table/vip/serving.h). */
     HISTORY_NOT_SERVING_END,
     HISTORY_YIELDED_BRANCH, /* Since format 8. Node `to` has given up its branch, and has saved its configuration. */
     HISTORY_UNDO,        /* Since format 10. The last document is being undone. The subject is the VIP or service that it has harmed. */

@@ -7,8 +7,8 @@
 #include "base/fnv.h"
 #include "table/lookup.h"
 #include "table/managed.h"
-#include "table/track.h"
-#include "table/units.h"
+#include "table/vip/track.h"
+#include "table/vip/units.h"
 
 #define MASK (TABLE_HASH - 1u)
 

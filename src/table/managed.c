@@ -2,7 +2,7 @@
 
 #include "table/managed.h"
 
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 /* Sets the target of *reference, and returns whether that is a managed object. */
 static bool try_target(const struct table *table, struct managed_reference *reference, const char *attribute,

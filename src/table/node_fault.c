@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "table/blocked.h"
-#include "table/dead_ports.h"
+#include "table/vip/blocked.h"
+#include "table/vip/dead_ports.h"
 #include "table/condition.h"
 #include "table/kernel_error.h"
 

@@ -15,7 +15,8 @@
 
 #define BLOCKED_VIPS_MAX 128 /* Each of them has a unit, so there are at most UNITS_MAX. */
 
-/* The VIPs with a unit that a node could not start, for example because it is missing (table/blocked.h). */
+/* The VIPs with a unit that a node could not start, for example because it is missing (table/vip/blocked.h).
+ */
 struct blocked_vips
 {
     uint16_t n;
@@ -24,7 +25,7 @@ struct blocked_vips
 
 #define DEAD_PORTS_MAX 128
 
-/* A port at which the server of a VIP has stopped, and clients are refused (table/dead_ports.h). */
+/* A port at which the server of a VIP has stopped, and clients are refused (table/vip/dead_ports.h). */
 struct dead_port
 {
     uint64_t moved; /* the index of the move that had brought the VIP to the node */

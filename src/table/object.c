@@ -7,8 +7,8 @@
 
 #include "table/apply/apply.h"
 #include "table/attribute/attribute.h"
-#include "table/service_text.h"
-#include "table/vip_texts.h"
+#include "table/service/service_text.h"
+#include "table/vip/vip_texts.h"
 
 static void init_check(union object_spec *ret)
 {

@@ -10,8 +10,9 @@
 /* Returns the set of admitted nodes that pass the check. The results of other nodes are out of date. */
 uint64_t role_find_holders(const struct table *table, const struct check *check);
 
-/* Stores in `*ret` whether no node or several nodes have the role. A barred node (table/role_bar.h) alone
- * does not have it. Returns false if the check is no role check, or if no admitted node has a result. */
+/* Stores in `*ret` whether no node or several nodes have the role. A barred node (table/role_bar.h)
+ * alone does not have it. Returns false if the check is no role check, or if no admitted node has a result.
+ */
 bool role_find_alarm(const struct table *table, const struct check *check, enum alarm *ret);
 
 /* Returns the first role check that `node` passes, or NULL if there is none. */

@@ -3,7 +3,7 @@
 #include "table/role_bar.h"
 
 #include "table/role.h"
-#include "table/service_pool.h"
+#include "table/service/service_pool.h"
 
 static const unsigned FAMILIES[] = {4, 6};
 

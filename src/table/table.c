@@ -9,10 +9,10 @@
 #include "table/format.h"
 #include "table/lookup.h"
 #include "table/object.h"
-#include "table/service_pool.h"
-#include "table/service_text.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_text.h"
 #include "table/timing.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 void table_init(struct table *table)
 {

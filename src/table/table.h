@@ -8,21 +8,21 @@
  * protocol (docs/reference/safety.md): owner, prev, moved, gen, fence, clear, admit. */
 
 #include "base/error_cause.h"
-#include "table/alert.h"
+#include "table/notify/alert.h"
 #include "table/epoch.h"
 #include "table/format.h"
 #include "table/kernel_error.h"
-#include "table/kind_change.h"
+#include "table/vip/kind_change.h"
 #include "table/node_fault.h"
 #include "table/history_entry.h"
 #include "table/last_apply.h"
 #include "table/long_lease.h"
 #include "table/maintenance.h"
 #include "table/pair.h"
-#include "table/receiver.h"
+#include "table/notify/receiver.h"
 #include "table/stored/retired_values.h"
 #include "table/sessions.h"
-#include "table/service.h"
+#include "table/service/service.h"
 
 enum node_status
 {
@@ -181,7 +181,7 @@ struct settings
     uint32_t bgp_as; /* the nodes' own, by which they announce routed VIPs; 0 = none */
     uint32_t bgp_hold_ms; /* after which a router gives up a node that is silent; 0 = BGP_HOLD_MS */
     bool bgp_bfd;         /* by BFD it notices earlier */
-    char bgp_communities[COMMUNITIES_SIZE]; /* The routes of all VIPs carry these (table/community.h). */
+    char bgp_communities[COMMUNITIES_SIZE]; /* The routes of all VIPs carry these (table/vip/community.h). */
     bool rebalance; /* auto: VIPs are moved whenever that evens out the loads; else only when `vipctl rebalance` asks for it */
     char arbiter[HOOK_PROGRAM_SIZE]; /* decides which node of a pair takes over (table/pair.h); empty: only a person does */
     uint32_t drain_timeout_ms; /* how long a drain waits for kept connections; 0: none are kept */

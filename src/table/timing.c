@@ -9,7 +9,7 @@
 
 #include "base/buffer.h"
 #include "table/attribute/attribute.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 #define STEP_FAST 2
 #define STEP_DEFAULT 4

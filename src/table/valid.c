@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "table/apply/apply.h"
-#include "table/track.h"
-#include "table/units.h"
-#include "table/open_ports.h"
-#include "table/vip_texts.h"
+#include "table/vip/track.h"
+#include "table/vip/units.h"
+#include "table/vip/open_ports.h"
+#include "table/vip/vip_texts.h"
 
 static bool validate_node_names(const struct apply *apply)
 {

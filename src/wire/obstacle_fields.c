@@ -2,7 +2,7 @@
 
 #include "wire/obstacle_fields.h"
 
-#include "table/refusal.h"
+#include "table/vip/refusal.h"
 #include "wire/table_fields.h"
 
 #define SINGLE_FORMAT (OBSTACLES_FORMAT - 1)

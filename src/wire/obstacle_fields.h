@@ -4,7 +4,7 @@
 /* Encodes the obstacles of a VIP. The formats before OBSTACLES_FORMAT have a single obstacle, which consists
  * of a kind, a MAC address and an error code. */
 
-#include "table/obstacle.h"
+#include "table/vip/obstacle.h"
 #include "wire/fields.h"
 
 extern const struct field OBSTACLES_FIELDS[];     /* the field table of struct obstacles */

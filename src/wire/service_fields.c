@@ -2,9 +2,9 @@
 
 #include "table/format.h"
 #include "table/managed.h"
-#include "table/service_pool.h"
-#include "table/service_ports.h"
-#include "table/service_text.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_ports.h"
+#include "table/service/service_text.h"
 #include "wire/table_fields.h"
 
 /* Returns whether the attribute consists of a single number, and exists in this format. */

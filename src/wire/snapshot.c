@@ -9,7 +9,7 @@
 #include "table/format.h"
 #include "table/history.h"
 #include "table/valid.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 #include "wire/objects.h"
 #include "wire/snapshot_parts.h"
 #include "wire/table_fields.h"

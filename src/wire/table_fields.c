@@ -13,7 +13,7 @@
 #include "base/big_endian.h"
 #include "table/attribute/attribute.h"
 #include "table/attribute/type.h"
-#include "table/vmac.h"
+#include "table/vip/vmac.h"
 #include "wire/obstacle_fields.h"
 
 #define MAC_NUMBER_MAX 0xffffffffffffull

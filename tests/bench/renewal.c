@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 #include "base/heap.h"
-#include "io/fence/fence.h"
-#include "io/fence/nft_fence.h"
+#include "io/fence/ebpf/fence.h"
+#include "io/fence/nft/nft_fence.h"
 #include "io/process/clock.h"
 #include "table/timing.h"
 

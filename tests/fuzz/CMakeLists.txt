@@ -12,7 +12,7 @@ if(VIPD_LIBFUZZER)
   list(FILTER fuzz_product EXCLUDE REGEX base/log.c) # the journal's library has no part in reading
   list(APPEND fuzz_product ${PROJECT_SOURCE_DIR}/src/notify/delivery_request.c ${PROJECT_SOURCE_DIR}/src/io/check/http_status.c ${PROJECT_SOURCE_DIR}/src/io/bgp/bird_session.c
     ${PROJECT_SOURCE_DIR}/src/io/bgp/bird_include.c
-    ${PROJECT_SOURCE_DIR}/src/io/fence/nft_name.c ${PROJECT_SOURCE_DIR}/src/io/fence/tcx_name.c ${PROJECT_SOURCE_DIR}/src/io/fence/verifier_log.c ${PROJECT_SOURCE_DIR}/src/io/net/nlparse.c ${PROJECT_SOURCE_DIR}/src/io/peers/seal.c ${PROJECT_SOURCE_DIR}/src/io/peers/tls.c ${PROJECT_SOURCE_DIR}/src/io/peers/tls_key.c)
+    ${PROJECT_SOURCE_DIR}/src/io/fence/nft/nft_name.c ${PROJECT_SOURCE_DIR}/src/io/fence/ebpf/tcx_name.c ${PROJECT_SOURCE_DIR}/src/io/fence/ebpf/verifier_log.c ${PROJECT_SOURCE_DIR}/src/io/net/nlparse.c ${PROJECT_SOURCE_DIR}/src/io/peers/seal.c ${PROJECT_SOURCE_DIR}/src/io/peers/tls.c ${PROJECT_SOURCE_DIR}/src/io/peers/tls_key.c)
   list(APPEND fuzz_product ${PROJECT_SOURCE_DIR}/src/io/check/http.c ${PROJECT_SOURCE_DIR}/src/io/check/result.c ${PROJECT_SOURCE_DIR}/src/io/check/dns.c)
   set_source_files_properties(${PROJECT_SOURCE_DIR}/src/io/check/http.c PROPERTIES COMPILE_DEFINITIONS VIPD_VERSION="fuzz")
   foreach(noun access fingerprint route settings)

@@ -11,7 +11,7 @@
 #include "table/attribute/type.h"
 #include "table/compact_spec.h"
 #include "table/format.h"
-#include "table/service_text.h"
+#include "table/service/service_text.h"
 #include "table/zone.h"
 #include "wire/command.h"
 #include "wire/snapshot.h"

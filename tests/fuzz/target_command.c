@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "table/service_text.h"
+#include "table/service/service_text.h"
 #include "wire/command.h"
 
 static alignas(max_align_t) uint8_t scratch[COMMAND_SCRATCH_BYTES], scratch_again[COMMAND_SCRATCH_BYTES];

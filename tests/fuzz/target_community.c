@@ -1,9 +1,9 @@
-/* Fuzzes the parser for lists of BGP communities (table/community.h). */
+/* Fuzzes the parser for lists of BGP communities (table/vip/community.h). */
 
 #include <string.h>
 
 #include "fuzz.h"
-#include "table/community.h"
+#include "table/vip/community.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

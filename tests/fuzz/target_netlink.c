@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "io/fence/nft_name.h"
-#include "io/fence/tcx_name.h"
+#include "io/fence/nft/nft_name.h"
+#include "io/fence/ebpf/tcx_name.h"
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 

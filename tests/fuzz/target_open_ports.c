@@ -1,10 +1,10 @@
-/* Fuzzes the parser for the open ports of a VIP (table/open_ports.h). */
+/* Fuzzes the parser for the open ports of a VIP (table/vip/open_ports.h). */
 
 #include <string.h>
 
 #include "fuzz.h"
 #include "table/limits.h"
-#include "table/open_ports.h"
+#include "table/vip/open_ports.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -1,9 +1,9 @@
-/* Fuzzes the parsers for the routes and rules that a user gives a VIP (table/route.h). */
+/* Fuzzes the parsers for the routes and rules that a user gives a VIP (table/vip/route.h). */
 
 #include <string.h>
 
 #include "fuzz.h"
-#include "table/route.h"
+#include "table/vip/route.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

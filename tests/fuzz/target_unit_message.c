@@ -1,10 +1,10 @@
 /* Fuzzes the validation of the messages that vipd-units receives from the daemon (base/unit_message.h), and
- * the parser for a VIP's list of systemd units (table/units.h). */
+ * the parser for a VIP's list of systemd units (table/vip/units.h). */
 
 #include <string.h>
 
 #include "fuzz.h"
-#include "table/units.h"
+#include "table/vip/units.h"
 
 /* Checks that a unit's name is safe as a file name. vipd-units runs as root and builds paths from these
  * names, so no name may lead out of its directory. */

@@ -1,12 +1,12 @@
 /*
  * Fuzzes the function that extracts from the eBPF verifier's log why a program was rejected
- * (io/fence/verifier_log.h).
+ * (io/fence/ebpf/verifier_log.h).
  */
 
 #include <string.h>
 
 #include "fuzz.h"
-#include "io/fence/verifier_log.h"
+#include "io/fence/ebpf/verifier_log.h"
 
 #define REASON_SIZE 64
 

@@ -76,7 +76,8 @@ SUBFOLDERS = FOLDER_ORDER | {
     "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "view", "notify", "control", "tools", "bgp", "programs", "checks", "connections",
                "uptime"),
     "ownership": (*FOLDER_ORDER["ownership"], "holder/stateless"),
-    "table": ("apply", "attribute", "stored"),
+    "table": ("apply", "attribute", "stored", "vip", "service", "notify"),
+    "io/fence": ("ebpf", "nft"),
     "cli": ("parse", "output", "setup", "commands"),
     "import": ("keepalived", "pacemaker"),
 }
@@ -117,7 +118,7 @@ THIRD_PARTY = {
     r"curl/.*": ("libcurl", re.compile(r"^(notify/main|kubernetes/client/api)\.c$")),
     r"jansson\.h": ("Jansson", re.compile(r"^kubernetes/read/json\.h$")),
     r"openssl/.*": ("OpenSSL", re.compile(r"^(io/peers/(tls|tls_key|seal)\.c|https/(trust\.[ch]|exchange\.c))$")),
-    r"bpf/(?!bpf_helpers|bpf_endian).*": ("libbpf", re.compile(r"^io/(fence|balance)/[a-z_.]+$")),
+    r"bpf/(?!bpf_helpers|bpf_endian).*": ("libbpf", re.compile(r"^io/(fence/ebpf|balance)/[a-z_.]+$")),
 }
 
 # Headers by which a pure layer could reach a clock, the disk or the network.

@@ -16,7 +16,7 @@ DOCUMENT_SECTIONS = {
     "groups": (ATTRIBUTES, "GROUP_ATTRIBUTES"),
     "vips": (ATTRIBUTES, "VIP_ATTRIBUTES"),
     "services": ("table/attribute/service_attributes.c", "SERVICE_ATTRIBUTES"),
-    "notifications": ("table/receiver.c", "RECEIVER_ATTRIBUTES"),
+    "notifications": ("table/notify/receiver.c", "RECEIVER_ATTRIBUTES"),
 }
 NODE_FILE_SECTIONS = {
     "keys": ("document/config.c", "CONFIG_KEYS"),

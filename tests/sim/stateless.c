@@ -3,8 +3,8 @@
  * requires that every stateless VIP gets exactly one holder. */
 
 #include "sim.h"
-#include "table/last_resort.h"
-#include "table/stateless.h"
+#include "table/vip/last_resort.h"
+#include "table/vip/stateless.h"
 #include "table/timing.h"
 
 #define STORED_TABLE_AFTER_NS (1000 * MS) /* as in daemon/modules.c */

@@ -29,8 +29,8 @@
 #include "placement/plan.h"
 #include "table/bgp.h"
 #include "table/role.h"
-#include "table/stateless.h"
-#include "table/track.h"
+#include "table/vip/stateless.h"
+#include "table/vip/track.h"
 #include "wire/value.h"
 
 struct plan_input api_make_plan_input(const struct api_view *view)

@@ -12,7 +12,7 @@
 #include "base/metric.h"
 #include "ownership/core.h"
 #include "table/history.h"
-#include "table/service_text.h"
+#include "table/service/service_text.h"
 #include "table/role.h"
 #include "wire/value.h"
 

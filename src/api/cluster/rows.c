@@ -25,8 +25,8 @@
 #include "ownership/standing/standing.h"
 #include "table/attribute/attribute.h"
 #include "table/bgp.h"
-#include "table/vip_texts.h"
-#include "table/vmac.h"
+#include "table/vip/vip_texts.h"
+#include "table/vip/vmac.h"
 #include "wire/value.h"
 
 const char *api_vip_state_to_string(enum vip_state state)

@@ -11,9 +11,9 @@
 #include "ownership/core.h"
 #include "ownership/standing/standing.h"
 #include "ownership/view/lost_vips.h"
-#include "table/resting.h"
+#include "table/service/resting.h"
 #include "table/role.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 #include "wire/value.h"
 
 bool api_has_survey(const char *op)

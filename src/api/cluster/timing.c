@@ -13,7 +13,7 @@
 #include "ownership/core.h"
 #include "ownership/standing/standing.h"
 #include "table/attribute/attribute.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 #include "table/timing.h"
 #include "wire/value.h"
 

@@ -13,7 +13,7 @@
 #include "api/request/refusal.h"
 #include "document/cluster_document.h"
 #include "ownership/core.h"
-#include "table/first_probe.h"
+#include "table/vip/first_probe.h"
 #include "table/timing.h"
 #include "wire/value.h"
 

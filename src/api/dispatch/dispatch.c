@@ -14,7 +14,7 @@
 #include "api/review/review.h"
 #include "api/service/service_change.h"
 #include "document/cluster_document.h"
-#include "table/first_probe.h"
+#include "table/vip/first_probe.h"
 #include "table/object_command.h"
 #include "wire/value.h"
 

@@ -14,8 +14,8 @@
 #include "api/review/result_warnings.h"
 #include "api/service/service_plan.h"
 #include "placement/plan.h"
-#include "table/track.h"
-#include "table/vip_texts.h"
+#include "table/vip/track.h"
+#include "table/vip/vip_texts.h"
 #include "wire/value.h"
 
 /*

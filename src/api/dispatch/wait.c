@@ -25,9 +25,9 @@
 #include "ownership/core.h"
 #include "ownership/standing/vip_conditions.h"
 #include "ownership/view/conditions.h"
-#include "table/fallback.h"
-#include "table/provider.h"
-#include "table/units.h"
+#include "table/vip/fallback.h"
+#include "table/vip/provider.h"
+#include "table/vip/units.h"
 #include "table/zone.h"
 #include "wire/value.h"
 

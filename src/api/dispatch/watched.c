@@ -6,8 +6,8 @@
 #include "api/service/service_report.h"
 #include "api/vip/served.h"
 #include "table/object_command.h"
-#include "table/service_pool.h"
-#include "table/service_text.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_text.h"
 
 /* Until its first verdict, a check of a node pauses for at most this time after a run that has passed. */
 #define FIRST_RUN_PAUSE_MS 1000u

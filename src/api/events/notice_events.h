@@ -68,7 +68,8 @@ bool notice_filter_matches_role_check(const struct table *table, const struct re
  * moving, so that it raises no alarm. */
 enum vip_state notice_get_vip_state(const struct api_view *view, int slot);
 
-/* Says whether a receiver needs a message for events. Alerts have their own backlog (table/alert.h). */
+/* Says whether a receiver needs a message for events. Alerts have their own backlog (table/notify/alert.h).
+ */
 struct notice_due
 {
     bool any;             /* true if there is something to send */

@@ -10,7 +10,7 @@
 #include "base/fnv.h"
 #include "base/utf8.h"
 #include "table/condition.h"
-#include "table/service_text.h"
+#include "table/service/service_text.h"
 
 /* Warnings leave the rest of the table to critical alerts. */
 #define WARNINGS_MAX 64

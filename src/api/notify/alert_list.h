@@ -6,7 +6,7 @@
 #include "api/request/call.h"
 #include "base/buffer.h"
 #include "base/problem_cause.h"
-#include "table/alert.h"
+#include "table/notify/alert.h"
 
 /* One more alert stands for the outages of all further VIPs. */
 #define ALERT_OUTAGES_MAX 48

@@ -6,7 +6,7 @@
 
 #include "api/problems/finding.h"
 #include "api/problems/units.h"
-#include "table/units.h"
+#include "table/vip/units.h"
 
 #define MESSAGE_SIZE 1024
 

@@ -4,8 +4,8 @@
 
 #include "api/api.h"
 #include "api/problems/finding.h"
-#include "table/keeping.h"
-#include "table/stateless.h"
+#include "table/vip/keeping.h"
+#include "table/vip/stateless.h"
 #include "wire/value.h"
 
 #define NAMED_VIPS_MAX 4 /* A finding only counts the further VIPs that have the same reason. */

@@ -3,7 +3,7 @@
 #include "api/problems/own_fence.h"
 
 #include "api/problems/finding.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 void api_diagnose_dropped_vip_packets(const struct api_call *call)
 {

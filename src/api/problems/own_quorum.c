@@ -4,7 +4,7 @@
 
 #include "api/problems/finding.h"
 #include "api/problems/without_quorum.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 #define LISTED_SILENT_NODES_MAX 8
 #define SUGGESTED_NODES_MAX 2

@@ -7,7 +7,7 @@
 #include "api/problems/own.h"
 #include "api/request/call.h"
 #include "table/arbiter.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 #include "wire/value.h"
 
 #define REASON_SIZE 512

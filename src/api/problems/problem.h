@@ -6,7 +6,7 @@
 
 #include "api/request/call.h"
 #include "base/problem_cause.h"
-#include "table/alert.h"
+#include "table/notify/alert.h"
 
 struct problem
 {

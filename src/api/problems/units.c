@@ -7,9 +7,9 @@
 #include "api/api.h"
 #include "api/problems/finding.h"
 #include "api/request/call.h"
-#include "table/blocked.h"
-#include "table/refusal.h"
-#include "table/units.h"
+#include "table/vip/blocked.h"
+#include "table/vip/refusal.h"
+#include "table/vip/units.h"
 
 const char *api_describe_unit_fault(enum unit_state state)
 {

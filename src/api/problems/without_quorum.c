@@ -2,7 +2,7 @@
 
 #include "api/problems/without_quorum.h"
 
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 #define NAMED_VIPS_MAX 5
 #define NAMED_NODES_MAX 3

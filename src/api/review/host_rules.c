@@ -8,9 +8,9 @@
 #include "api/review/rules.h"
 #include "base/near.h"
 #include "table/arbiter.h"
-#include "table/serving.h"
-#include "table/units.h"
-#include "table/vip_texts.h"
+#include "table/vip/serving.h"
+#include "table/vip/units.h"
+#include "table/vip/vip_texts.h"
 
 /* An attribute that lists names which must exist on a VIP's owner. */
 struct host_need

@@ -7,7 +7,7 @@
 #include "base/near.h"
 #include "table/bgp.h"
 #include "table/lookup.h"
-#include "table/track.h"
+#include "table/vip/track.h"
 
 /* The attributes that determine where a VIP can be held. */
 #define PLACE_ATTRIBUTES                                                                                     \

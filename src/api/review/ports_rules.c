@@ -4,8 +4,8 @@
 
 #include "api/review/rules.h"
 #include "base/buffer.h"
-#include "table/open_ports.h"
-#include "table/vip_texts.h"
+#include "table/vip/open_ports.h"
+#include "table/vip/vip_texts.h"
 
 bool review_open_ports(struct review *review)
 {

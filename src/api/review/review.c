@@ -8,8 +8,8 @@
 #include "api/review/rules.h"
 #include "table/compact_spec.h"
 #include "table/object_command.h"
-#include "table/stateless.h"
-#include "table/vip_texts.h"
+#include "table/vip/stateless.h"
+#include "table/vip/vip_texts.h"
 
 typedef bool vip_rule(struct review *review, const struct vip_change *vip);
 

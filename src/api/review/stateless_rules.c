@@ -2,7 +2,7 @@
 
 #include "api/review/rules.h"
 #include "ownership/standing/contact.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 static bool has_lease(const struct api_call *call, int node)
 {

@@ -12,9 +12,9 @@
 #include "api/service/service_rows.h"
 #include "base/buffer.h"
 #include "table/role_bar.h"
-#include "table/service_host.h"
-#include "table/service_pool.h"
-#include "table/service_text.h"
+#include "table/service/service_host.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_text.h"
 #include "table/upgrade.h"
 #include "wire/value.h"
 

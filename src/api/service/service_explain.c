@@ -14,8 +14,8 @@
 #include "api/service/service_rows.h"
 #include "placement/slots.h"
 #include "table/role_bar.h"
-#include "table/service_pool.h"
-#include "table/service_text.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_text.h"
 #include "wire/value.h"
 
 #define IPV4_LOOPBACK_NET 127

@@ -12,10 +12,10 @@
 #include "api/service/service_standby.h"
 #include "base/buffer.h"
 #include "placement/slots.h"
-#include "table/resting.h"
-#include "table/service_pool.h"
-#include "table/service_ports.h"
-#include "table/service_text.h"
+#include "table/service/resting.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_ports.h"
+#include "table/service/service_text.h"
 #include "wire/value.h"
 
 static const char *format_connection_count(const struct api_call *call, uint64_t n)

@@ -6,8 +6,8 @@
 
 #include "api/request/call.h"
 #include "api/service/service.h"
-#include "table/service_pool.h"
-#include "table/service_text.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_text.h"
 #include "wire/value.h"
 
 static const struct api_service_report *find_any_report(const struct api_call *call, int node, int slot)

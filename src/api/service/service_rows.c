@@ -16,10 +16,10 @@
 #include "api/service/service_report.h"
 #include "base/buffer.h"
 #include "table/attribute/type.h"
-#include "table/service_pool.h"
-#include "table/service_ports.h"
-#include "table/service_host.h"
-#include "table/service_text.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_ports.h"
+#include "table/service/service_host.h"
+#include "table/service/service_text.h"
 #include "wire/value.h"
 
 /*

@@ -6,9 +6,9 @@
 #include "api/service/service.h"
 #include "api/service/service_report.h"
 #include "table/lookup.h"
-#include "table/service_pool.h"
-#include "table/units.h"
-#include "table/vip_texts.h"
+#include "table/service/service_pool.h"
+#include "table/vip/units.h"
+#include "table/vip/vip_texts.h"
 
 #define REPORT_DELAY_MS 2000 /* A node's verdict usually reaches the leader within this time. */
 

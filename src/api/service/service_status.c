@@ -9,8 +9,8 @@
 #include "api/service/service_gateway.h"
 #include "api/service/service_rows.h"
 #include "table/role_bar.h"
-#include "table/service_pool.h"
-#include "table/service_text.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_text.h"
 #include "wire/value.h"
 
 #define LISTED_DOWN_BACKENDS_MAX 5

@@ -9,10 +9,10 @@
 #include "api/vip/served.h"
 #include "ownership/standing/standing.h"
 #include "table/arbiter.h"
-#include "table/kind_change.h"
+#include "table/vip/kind_change.h"
 #include "table/role.h"
-#include "table/service_pool.h"
-#include "table/stateless.h"
+#include "table/service/service_pool.h"
+#include "table/vip/stateless.h"
 
 static struct problem make_problem(enum problem_cause cause, enum alert_subject kind, int subject, int node)
 {

@@ -44,7 +44,7 @@
 #include "ownership/standing/vip_conditions.h"
 #include "table/history.h"
 #include "table/role.h"
-#include "table/units.h"
+#include "table/vip/units.h"
 #include "wire/value.h"
 
 #define FOREIGN_MAX 20       /* conflicts that are told one by one */

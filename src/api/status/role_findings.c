@@ -4,7 +4,7 @@
 
 #include "api/problems/finding.h"
 #include "table/role_bar.h"
-#include "table/service_text.h"
+#include "table/service/service_text.h"
 
 /* `command` is the one that sends the clients to the server. It is only part of the advice, because a script
  * must not run it unasked. */

@@ -22,7 +22,7 @@
 #include "ownership/core.h"
 #include "table/attribute/attribute.h"
 #include "table/attribute/type.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 #include "wire/value.h"
 
 #define UNHELD_MAX 100 /* VIPs that `status` names; its counters have all */

@@ -8,8 +8,8 @@
 #include "api/request/call.h"
 #include "api/request/refusal.h"
 #include "table/attribute/type.h"
-#include "table/refusal.h"
-#include "table/units.h"
+#include "table/vip/refusal.h"
+#include "table/vip/units.h"
 #include "wire/value.h"
 
 /* ------------------------------------------------------------------------------------------------------------ rows */

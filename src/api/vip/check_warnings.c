@@ -9,9 +9,9 @@
 #include "base/buffer.h"
 #include "base/hidden_path.h"
 #include "table/lookup.h"
-#include "table/service_text.h"
+#include "table/service/service_text.h"
 #include "table/target.h"
-#include "table/units.h"
+#include "table/vip/units.h"
 #include "wire/value.h"
 
 #define MESSAGE_SIZE 256

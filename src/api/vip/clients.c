@@ -4,7 +4,7 @@
 
 #include "api/problems/inventory.h"
 #include "api/request/call.h"
-#include "table/dead_ports.h"
+#include "table/vip/dead_ports.h"
 
 const struct value *clients_report_encode(const struct clients_report *report, struct value_arena *arena)
 {

@@ -2,7 +2,7 @@
 #define VIPD_API_VIP_EXCLUSIVITY_H
 
 /* Reports the VIPs that are configured as exclusive while some node may still take them for stateless
- * (table/kind_change.h). */
+ * (table/vip/kind_change.h). */
 
 #include "api/request/call.h"
 

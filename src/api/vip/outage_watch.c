@@ -6,8 +6,8 @@
 
 #include "api/request/link_holder.h"
 #include "api/vip/served.h"
-#include "table/serving.h"
-#include "table/units.h"
+#include "table/vip/serving.h"
+#include "table/vip/units.h"
 
 #define SLACK_MS 1000 /* Shorter times are within the error of the logs. */
 /* The nodes send their logs to a new leader within this time. */

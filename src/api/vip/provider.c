@@ -7,7 +7,7 @@
 
 #include "api/problems/finding.h"
 #include "base/buffer.h"
-#include "table/provider.h"
+#include "table/vip/provider.h"
 #include "wire/value.h"
 
 #define MESSAGE_SIZE 352

@@ -8,10 +8,10 @@
 #include "api/vip/bgp.h"
 #include "api/vip/service_log.h"
 #include "table/bgp.h"
-#include "table/dead_ports.h"
-#include "table/service_pool.h"
-#include "table/serving.h"
-#include "table/units.h"
+#include "table/vip/dead_ports.h"
+#include "table/service/service_pool.h"
+#include "table/vip/serving.h"
+#include "table/vip/units.h"
 
 /* A VIP that is not served has an outage after these times. */
 #define UNHELD_GRACE_MS 5000   /* A failover with the slowest timing is over by then. */
@@ -120,7 +120,7 @@ static bool find_own_interface_fault(const struct api_call *call, int slot, int 
 }
 
 /* Returns the check that shows that the VIP's application is dead on this node, or SLOT_NONE. Weighted checks
- * count as they do with a quorum (table/serving.c). */
+ * count as they do with a quorum (table/vip/serving.c). */
 static int find_own_failing_check(const struct api_call *call, int slot)
 {
     const struct table *table = call->table;

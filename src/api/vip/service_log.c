@@ -7,7 +7,7 @@
 #include "api/request/link_holder.h"
 #include "api/service/service_report.h"
 #include "api/vip/served.h"
-#include "table/serving.h"
+#include "table/vip/serving.h"
 
 #define WATCHED_NAME ""         /* An encoded log has `watched` under this name, which no VIP can have. */
 #define OBSERVED_VIPS_PER_MS 10 /* A large table is observed less often. */

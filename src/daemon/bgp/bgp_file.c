@@ -18,7 +18,7 @@
 #include "base/fnv.h"
 #include "io/bgp/bird_include.h"
 #include "io/net/gateway.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 /* The size of a buffer that holds BIRD's configuration file without the BGP communities of VIPs, even if the
  * path of the included file has the maximum length. */

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "daemon/cluster/forward.h"
-#include "io/fence/watched.h"
+#include "io/fence/ebpf/watched.h"
 #include "table/format.h"
 
 #define REPORT_ARENA_BYTES ((size_t)2 << 20)

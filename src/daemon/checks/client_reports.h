@@ -7,7 +7,7 @@
 #include "api/vip/clients.h"
 #include "daemon/cluster/members.h"
 #include "daemon/context.h"
-#include "io/fence/fence.h"
+#include "io/fence/ebpf/fence.h"
 
 /* A node that has served ports sends its report to all others at this interval. */
 #define CLIENT_REPORT_INTERVAL_MS 5000

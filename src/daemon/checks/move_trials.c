@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "table/dead_ports.h"
+#include "table/vip/dead_ports.h"
 
 #define TRIALS_MAX 128         /* Further moves have no trial. */
 #define RECENT_CLIENT_MS 30000 /* Only a VIP that has answered a client in this time gets a trial. */

@@ -7,7 +7,7 @@
 #include "daemon/checks/client_reports.h"
 #include "daemon/fence/packet_fence.h"
 #include "daemon/programs/hooks.h"
-#include "io/fence/watched.h"
+#include "io/fence/ebpf/watched.h"
 
 /* A server may start, or bind to the VIP, only when the VIP has arrived. It gets this long. */
 #define SERVER_START_GRACE_MS 3000

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "base/heap.h"
-#include "io/fence/watched.h"
+#include "io/fence/ebpf/watched.h"
 #include "io/net/listeners.h"
-#include "table/dead_ports.h"
+#include "table/vip/dead_ports.h"
 
 #define TRIAL_INTERVAL_MS 20
 #define URGENT_INTERVAL_MS 200

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "daemon/timer.h"
-#include "io/fence/watched.h"
+#include "io/fence/ebpf/watched.h"
 #include "ownership/holder/stopped_servers.h"
-#include "table/dead_ports.h"
-#include "table/early_move.h"
+#include "table/vip/dead_ports.h"
+#include "table/vip/early_move.h"
 
 /* A check gets at most one extra run in this time, however many VIPs require it. */
 #define EXTRA_RUN_INTERVAL_MS 200

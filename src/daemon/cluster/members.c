@@ -11,7 +11,7 @@
 #include "daemon/cluster/admission_rules.h"
 #include "io/net/neighbours.h"
 #include "io/process/host.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 /* A member's address, as this node's disk has it. */
 struct kept_member

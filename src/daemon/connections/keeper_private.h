@@ -9,8 +9,8 @@
 #include "daemon/connections/nat_exemptions.h"
 #include "daemon/connections/withheld_resets.h"
 #include "daemon/timer.h"
-#include "io/fence/kept.h"
-#include "table/keeping.h"
+#include "io/fence/ebpf/kept.h"
+#include "table/vip/keeping.h"
 
 enum keeper_state
 {

@@ -1,7 +1,7 @@
 /* Decides when the keeper updates its VIPs, and sums up their states; see keeper_private.h. */
 
 #include "daemon/connections/keeper_private.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 /* The grace is renewed this often while a second holder is suspected. */
 #define SECOND_HOLDER_RENEWAL_MS 500

@@ -6,7 +6,7 @@
 
 #include "daemon/context.h"
 #include "daemon/fence/packet_fence.h"
-#include "io/fence/kept.h"
+#include "io/fence/ebpf/kept.h"
 
 struct kept_entries;
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "daemon/connections/stale_flows.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 /* A poll visits every VIP, so it must not follow each batch of a large move. The pause between two polls
  * grows by 1 ms for this many VIPs. */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "io/fence/nft_nat_exemption.h"
+#include "io/fence/nft/nft_nat_exemption.h"
 #include "io/net/conntrack.h"
 
 /* A host without connection tracking is examined again after this time, because Docker may have started. */

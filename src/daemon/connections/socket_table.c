@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "daemon/connections/socket_table_private.h"
-#include "table/keeping.h"
-#include "table/stateless.h"
+#include "table/vip/keeping.h"
+#include "table/vip/stateless.h"
 
 #define ROUND_INTERVAL_MS 1000
 #define ROUND_INTERVAL_MAX_MS 10000

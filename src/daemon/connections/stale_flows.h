@@ -5,7 +5,7 @@
  * the conntrack entries of UDP flows, and the routes that IPv6 sockets have cached. */
 
 #include "io/net/mirror.h"
-#include "table/service.h"
+#include "table/service/service.h"
 
 enum vip_movement
 {

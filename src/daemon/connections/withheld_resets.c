@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "daemon/timer.h"
-#include "io/fence/kept.h"
+#include "io/fence/ebpf/kept.h"
 #include "io/net/tickle.h"
 
 #define TICK_MS 10

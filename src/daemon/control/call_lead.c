@@ -124,7 +124,7 @@ static int make_command(struct call *call, const struct api_view *view, struct v
     int result = api_command(view, &call->request, author.who, arena, ret, ret_reply);
     TEXT_COPY(ret->sudo_user, author.sudo_user);
     if (call->uid == CALL_CLUSTER) {
-        ret->is_forced = false; /* Only a person can vouch for absent nodes (table/kind_change.h). */
+        ret->is_forced = false; /* Only a person can vouch for absent nodes (table/vip/kind_change.h). */
     }
     ret->at_ms = view->wall_ms;
     ret->format = view->table->format;

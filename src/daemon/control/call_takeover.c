@@ -6,7 +6,7 @@
 #include "daemon/control/liveness.h"
 #include "daemon/control/lost_quorum.h"
 #include "daemon/pair/peer.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 #define POLL_MS 100
 /* A takeover request waits this long for the first result of the arbiter program. A node that has just

@@ -14,8 +14,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "io/fence/tcx.h"
-#include "io/fence/tcx_record.h"
+#include "io/fence/ebpf/tcx.h"
+#include "io/fence/ebpf/tcx_record.h"
 #include "io/net/interfaces.h"
 #include "io/process/fd_store.h"
 

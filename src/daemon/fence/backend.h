@@ -6,7 +6,7 @@
 
 #include "base/addr.h"
 #include "daemon/context.h"
-#include "io/fence/fence.h"
+#include "io/fence/ebpf/fence.h"
 
 /* The first member of each backend's state. */
 struct fence_backend
@@ -40,8 +40,8 @@ struct fence_ops
     void (*seal)(struct fence_backend *backend);
     void (*close)(struct fence_backend *backend, bool has_addresses_left);
 
-    /* These functions write the VIPs, like those of io/fence/fence.h. They return 0, or a negative errno that
-     * fence_error() describes and that must end the daemon. */
+    /* These functions write the VIPs, like those of io/fence/ebpf/fence.h. They return 0, or a negative errno
+     * that fence_error() describes and that must end the daemon. */
     int (*replace_vips)(struct fence_backend *backend, const struct addr *vips, size_t n);
     int (*set_here)(struct fence_backend *backend, const struct addr *vips, size_t n, enum fence_here here);
     int (*set_vip_links)(struct fence_backend *backend, const struct addr *vips,

@@ -2,7 +2,7 @@
 
 #include "daemon/fence/drop_watch.h"
 
-#include "io/fence/fence.h"
+#include "io/fence/ebpf/fence.h"
 
 /* Packets for a VIP that is disabled, or has no owner, would be lost at any node. */
 static const struct vip *find_vip_of_other_node(const struct table *table, int self, uint64_t digest)

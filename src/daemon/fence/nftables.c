@@ -5,9 +5,9 @@
 #include <errno.h>
 
 #include "daemon/timer.h"
-#include "io/fence/fence.h"
-#include "io/fence/nft_fence.h"
-#include "io/fence/nft_tables.h"
+#include "io/fence/ebpf/fence.h"
+#include "io/fence/nft/nft_fence.h"
+#include "io/fence/nft/nft_tables.h"
 #include "io/process/manager.h"
 
 #define CHECK_INTERVAL_MS 1000

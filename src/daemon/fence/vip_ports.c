@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "base/fnv.h"
-#include "table/open_ports.h"
-#include "table/service_ports.h"
-#include "table/vip_texts.h"
+#include "table/vip/open_ports.h"
+#include "table/service/service_ports.h"
+#include "table/vip/vip_texts.h"
 
 #define HASH_VALUE(hash, value) fnv64_update(hash, &(value), sizeof(value))
 

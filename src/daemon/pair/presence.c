@@ -7,7 +7,7 @@
 #include "table/arp_limit.h"
 #include "table/link_gateway.h"
 #include "table/lookup.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 /* At most this many of the peer's addresses are probed by ARP or ND at a time. A few are enough, because a
  * host replies for all of its addresses or for none. */

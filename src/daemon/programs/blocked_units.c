@@ -1,8 +1,8 @@
-/* Finds the VIPs that are blocked on this node (table/blocked.h). */
+/* Finds the VIPs that are blocked on this node (table/vip/blocked.h). */
 
 #include "daemon/programs/blocked_units.h"
 
-#include "table/blocked.h"
+#include "table/vip/blocked.h"
 
 static bool is_unit_blocked(const struct api_unit *unit, const struct blocked_vips *reported)
 {

@@ -1,8 +1,8 @@
-/* Has a worker maintain the table of io/fence/nft_refusals.h; see refusal_filter.h. */
+/* Has a worker maintain the table of io/fence/nft/nft_refusals.h; see refusal_filter.h. */
 
 #include "daemon/programs/refusal_filter.h"
 
-#include "io/fence/nft_refusals.h"
+#include "io/fence/nft/nft_refusals.h"
 
 struct filter_job
 {

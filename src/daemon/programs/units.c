@@ -15,9 +15,9 @@
 #include "daemon/programs/refusal_filter.h"
 #include "daemon/programs/unit_health.h"
 #include "daemon/timer.h"
-#include "table/fallback.h"
-#include "table/units.h"
-#include "table/vip_texts.h"
+#include "table/vip/fallback.h"
+#include "table/vip/units.h"
+#include "table/vip/vip_texts.h"
 
 #define RECONNECT_MS 1000
 #define HELPER_RESTART_MS 5000  /* After vipd-units has ended, its socket may be missing this long. */

@@ -3,8 +3,8 @@
 #include "daemon/reach/isolation.h"
 
 #include "daemon/reach/self_check.h"
-#include "io/fence/watched.h"
-#include "table/stateless.h"
+#include "io/fence/ebpf/watched.h"
+#include "table/vip/stateless.h"
 
 #define UNANSWERED_MAX 3
 #define INTERVAL_TICKS 5

@@ -6,7 +6,7 @@
 
 #include "daemon/context.h"
 #include "daemon/reach/round.h"
-#include "io/fence/fence.h"
+#include "io/fence/ebpf/fence.h"
 
 /* What is known about the replies of this node's gateways and VIPs. It begins zeroed. */
 struct isolation

@@ -8,9 +8,9 @@
 #include "api/service/service_report.h"
 #include "table/role.h"
 #include "table/role_bar.h"
-#include "table/service_pool.h"
+#include "table/service/service_pool.h"
 #include "table/format.h"
-#include "table/serving.h"
+#include "table/vip/serving.h"
 
 #define POLL_INTERVAL_MS 500u
 #define PROPOSALS_PER_POLL_MAX 16
@@ -25,7 +25,8 @@ struct observed_alarm
     uint64_t last_poll; /* the number of the last poll that observed the alarm */
 };
 
-/* Since when the leader has seen the evidence (table/role_bar.h) about each server of one role check. */
+/* Since when the leader has seen the evidence (table/role_bar.h) about each server of one role check.
+ */
 struct observed_role
 {
     struct role_evidence evidence; /* that of the last poll */

@@ -12,7 +12,7 @@
 #include "api/service/service.h"
 #include "io/check/result.h"
 #include "ownership/holder/damping.h"
-#include "table/service.h"
+#include "table/service/service.h"
 
 struct backend_health
 {

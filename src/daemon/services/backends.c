@@ -6,9 +6,9 @@
 #include "daemon/timer.h"
 #include "io/check/scheduler.h"
 #include "table/role_bar.h"
-#include "table/service_pool.h"
-#include "table/service_ports.h"
-#include "table/service_text.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_ports.h"
+#include "table/service/service_text.h"
 
 #define UNANSWERED_WINDOW_MS 60000u /* A connection without a reply counts as open for this long. */
 /* Unanswered connections are reported if they are at least 1/UNANSWERED_SHARE of the recent connections. */

@@ -11,7 +11,7 @@
 #include "daemon/services/backend_health.h"
 #include "daemon/services/backend_silence.h"
 #include "daemon/services/datapath.h"
-#include "table/service_pool.h"
+#include "table/service/service_pool.h"
 
 /* What this node knows about one backend. */
 struct backend_status

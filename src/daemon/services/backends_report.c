@@ -5,7 +5,7 @@
 
 #include "daemon/cluster/forward.h"
 #include "daemon/timer.h"
-#include "table/service_pool.h"
+#include "table/service/service_pool.h"
 
 #define FIRST_REPORT_DELAY_MS 100
 #define REPORT_INTERVAL_MS 1000u /* time between reports while their content changes */

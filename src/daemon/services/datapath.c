@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "io/fence/fence.h"
+#include "io/fence/ebpf/fence.h"
 #include "io/net/neighbours.h"
 #include "table/bgp.h"
 

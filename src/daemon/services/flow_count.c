@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "table/service_ports.h"
+#include "table/service/service_ports.h"
 
 /* The pause after a scan is this many times as long as the scan's processor time. */
 #define ROUTINE_PAUSE_FACTOR 50

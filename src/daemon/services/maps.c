@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "io/fence/fence.h"
+#include "io/fence/ebpf/fence.h"
 #include "table/bgp.h"
-#include "table/service_pool.h"
+#include "table/service/service_pool.h"
 
 _Static_assert(BALANCE_SERVICES_MAX == SERVICES_MAX && BALANCE_BACKENDS_MAX == BACKENDS_MAX,
                "the maps have room for everything that the table can have");

@@ -8,7 +8,7 @@
 #include "daemon/timer.h"
 #include "io/net/conntrack.h"
 #include "io/net/listeners.h"
-#include "table/service_ports.h"
+#include "table/service/service_ports.h"
 
 #define CANDIDATES_MAX 256
 

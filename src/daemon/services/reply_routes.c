@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "io/net/mirror.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 #define DIAGNOSED_VIPS_MAX 64
 

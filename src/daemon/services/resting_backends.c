@@ -2,8 +2,8 @@
 
 #include "daemon/services/resting_backends.h"
 
-#include "table/resting.h"
-#include "table/service_pool.h"
+#include "table/service/resting.h"
+#include "table/service/service_pool.h"
 
 static bool owns_vip_of_service(const struct context *context, const struct service *service)
 {

@@ -1,7 +1,8 @@
 #ifndef VIPD_DAEMON_SERVICES_RESTING_BACKENDS_H
 #define VIPD_DAEMON_SERVICES_RESTING_BACKENDS_H
 
-/* Decides whether a maintenance must wait for resting backends (table/resting.h), as far as this node sees.
+/* Decides whether a maintenance must wait for resting backends (table/service/resting.h), as far as this node
+ * sees.
  */
 
 #include "daemon/services/backends.h"

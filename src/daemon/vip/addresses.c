@@ -8,7 +8,7 @@
 #include "daemon/vip/interim.h"
 #include "io/net/announce.h"
 #include "table/pair.h"
-#include "table/vmac.h"
+#include "table/vip/vmac.h"
 
 #define BATCH_MAX NETLINK_RENEW_MAX
 #define BATCH_BUDGET_MS 8          /* The loop waits at most this long for one batch. */

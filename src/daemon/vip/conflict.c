@@ -20,7 +20,7 @@
 #include "io/process/pages.h"
 #include "table/arp_limit.h"
 #include "table/link_gateway.h"
-#include "table/vmac.h"
+#include "table/vip/vmac.h"
 #include "table/zone.h"
 #include "wire/heartbeat.h"
 

@@ -4,9 +4,9 @@
 
 #include "base/fnv.h"
 #include "base/heap.h"
-#include "io/fence/fence.h"
+#include "io/fence/ebpf/fence.h"
 #include "table/object.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 #define DAEMON_SILENCE_MS 3000
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/heap.h"
-#include "io/fence/nft_input.h"
+#include "io/fence/nft/nft_input.h"
 #include "io/process/manager.h"
 #include "table/managed.h"
 

@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "daemon/timer.h"
-#include "table/units.h"
-#include "table/vip_texts.h"
+#include "table/vip/units.h"
+#include "table/vip/vip_texts.h"
 
 #define DIRECT_ADDRESSES_MAX 64 /* For so few VIPs, routes would save no noticeable time. */
 #define BATCH_MIN 8

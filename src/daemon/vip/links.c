@@ -7,7 +7,7 @@
 #include "daemon/vip/link_flaps.h"
 #include "io/net/interfaces.h"
 #include "placement/plan.h"
-#include "table/track.h"
+#include "table/vip/track.h"
 
 #define LOST_SUBNET_GRACE_MS 5000
 /*

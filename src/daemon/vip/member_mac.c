@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "table/lookup.h"
-#include "table/vmac.h"
+#include "table/vip/vmac.h"
 
 bool member_mac_is_of_interface(const struct node *node, const uint8_t mac[MAC_SIZE])
 {

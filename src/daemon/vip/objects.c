@@ -6,7 +6,7 @@
 #include "io/net/gateway.h"
 #include "table/bgp.h"
 #include "table/lookup.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 bool vip_object_is_rule(enum vip_object_kind kind)
 {

@@ -12,7 +12,7 @@
 #include "daemon/vip/objects.h"
 #include "io/net/gateway.h"
 #include "table/bgp.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 /* Every VIP of the cluster may be a routed VIP of this node. Each then has a blackhole route, a route for
  * BGP, and a second one while its metric changes. */

@@ -5,7 +5,7 @@
 
 #include "base/buffer.h"
 #include "import/keepalived/keepalived_unit.h"
-#include "table/route.h"
+#include "table/vip/route.h"
 
 /* The routes, or the rules, of one failover unit. */
 struct route_conversion

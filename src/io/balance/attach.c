@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "io/balance/private.h"
-#include "io/fence/tcx_record.h"
+#include "io/fence/ebpf/tcx_record.h"
 
 int balance_read_filters(const char *dev, unsigned ifindex, enum fence_side side, struct fence_hook *ret)
 {

@@ -34,9 +34,9 @@
 
 #include "io/balance/flow_open.h"
 #include "io/balance/map.h"
-#include "io/fence/map.h"
-#include "io/fence/lease.bpf.h"
-#include "io/fence/relay.bpf.h"
+#include "io/fence/ebpf/map.h"
+#include "io/fence/ebpf/lease.bpf.h"
+#include "io/fence/ebpf/relay.bpf.h"
 #include "placement/slot_hash.h"
 
 #include "io/balance/maps.bpf.h"

@@ -17,8 +17,8 @@
  * balance_count_and_probe_flows() may run on another thread than the rest. See docs/design/services.md.
  */
 
-#include "io/fence/fence.h"
-#include "table/port_range.h"
+#include "io/fence/ebpf/fence.h"
+#include "table/vip/port_range.h"
 #include "wire/flows.h"
 
 #define BALANCE_SERVICES_MAX 256

@@ -8,7 +8,7 @@
 #include "balance.skel.h"
 #include "io/balance/balance.h"
 #include "io/balance/map.h"
-#include "io/fence/programs.h"
+#include "io/fence/ebpf/programs.h"
 #include "io/process/clock.h"
 
 #define LOCAL_PROGRAMS_N 4 /* cgroup programs: connect and sendmsg, for IPv4 and IPv6 */

@@ -33,7 +33,7 @@ struct bird_neighbor
 struct bird_vip
 {
     struct addr addr;
-    const char *communities; /* a valid list (table/community.h) */
+    const char *communities; /* a valid list (table/vip/community.h) */
 };
 
 /* The settings from which BIRD's configuration file is generated. */

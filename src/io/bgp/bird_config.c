@@ -10,7 +10,7 @@
 
 #include "io/net/gateway.h"
 #include "table/bgp.h"
-#include "table/community.h"
+#include "table/vip/community.h"
 
 /*
  * A node announces a VIP with a short, medium or long AS path (enum bgp_path). Each step to a longer path

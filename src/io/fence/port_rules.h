@@ -4,7 +4,7 @@
 /* The rules by which both packet fences close the ports of VIPs (docs/design/ports.md). */
 
 #include "base/addr.h"
-#include "table/port_range.h"
+#include "table/vip/port_range.h"
 
 #define PORT_RULE_CLOSES_VIP 0 /* This value of `protocol` closes all ports that no other rule opens. */
 

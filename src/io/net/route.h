@@ -5,7 +5,7 @@
  * the kernel has replied. */
 
 #include "io/net/sockaddr.h"
-#include "table/route.h"
+#include "table/vip/route.h"
 
 /* The routing protocol number of the subnet routes that vipd adds for VIPs. `ip route` shows `proto 118`. */
 #define ROUTE_MARK 0x76

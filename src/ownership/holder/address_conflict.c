@@ -226,7 +226,7 @@ static bool may_host_be_pausing(const struct core *core, unsigned vip, time_ns n
     if (watch->found.is_rival) {
         return rival_may_be_pausing(watch, now);
     }
-    /* table/first_probe.h explains this case. */
+    /* table/vip/first_probe.h explains this case. */
     return watch->found.kind == CONFLICT_TAKEN && core->table->vips[vip].first_probe != FIRST_PROBE_UNGUARDED;
 }
 

@@ -7,7 +7,7 @@
  */
 
 #include "ownership/holder/holder_private.h"
-#include "table/provider.h"
+#include "table/vip/provider.h"
 
 #define FAILURES_BEFORE_REFUSAL 3
 #define VERIFY_PAUSE_MIN_NS (1000 * MS)

@@ -8,7 +8,7 @@
  */
 
 #include "ownership/holder/holder_private.h"
-#include "table/provider.h"
+#include "table/vip/provider.h"
 
 #define TRIES_MAX 3
 #define RETRY_DELAY_NS (200 * MS)

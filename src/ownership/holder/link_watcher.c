@@ -9,7 +9,7 @@
 #include "ownership/holder/rival_sample.h"
 #include "ownership/holder/stateless/link_sightings.h"
 #include "ownership/holder/successor.h"
-#include "table/vmac.h"
+#include "table/vip/vmac.h"
 
 /* What a frame means for the right to hold the VIP under a lease. */
 enum frame_meaning

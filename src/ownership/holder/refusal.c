@@ -3,12 +3,12 @@
  * that has not refused it. While the VIP stays, an address that the kernel rejects is retried.
  */
 
-#include "table/refusal.h"
+#include "table/vip/refusal.h"
 
 #include <assert.h>
 
 #include "ownership/holder/holder_private.h"
-#include "table/units.h"
+#include "table/vip/units.h"
 
 #define LONG_REFUSAL_NS (600000 * MS) /* After this time, the other nodes are tried again. */
 

@@ -11,8 +11,8 @@
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/lease/released.h"
-#include "table/units.h"
-#include "table/vip_texts.h"
+#include "table/vip/units.h"
+#include "table/vip/vip_texts.h"
 
 /*
  * These limit the waits for the flows of services and for the resets. The leader does not know of these

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "table/bgp.h"
-#include "table/track.h"
+#include "table/vip/track.h"
 
 const struct report *core_report(const struct core *core)
 {

@@ -5,9 +5,9 @@
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/stateless/link_attendance.h"
 #include "ownership/holder/stateless/link_reports.h"
-#include "table/last_resort.h"
-#include "table/stateless.h"
-#include "table/vip_texts.h"
+#include "table/vip/last_resort.h"
+#include "table/vip/stateless.h"
+#include "table/vip/vip_texts.h"
 
 #define SCAN_INTERVAL_NS (100 * MS)
 #define SCAN_NS_PER_VIP 200000u /* With thousands of VIPs, the scans are further apart. */

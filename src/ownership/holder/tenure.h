@@ -3,8 +3,8 @@
 
 /*
  * A tenure is the time for which this node owns a VIP by one move. Three state machines track the obstacles
- * (table/obstacle.h) during a tenure: address_conflict.c, refusal.c and attach.c. Each writes only its own
- * member of struct tenure. tenure.c starts and steps them, and reports their state to the leader.
+ * (table/vip/obstacle.h) during a tenure: address_conflict.c, refusal.c and attach.c. Each writes only its
+ * own member of struct tenure. tenure.c starts and steps them, and reports their state to the leader.
  *
  * In all functions, `vip` is the slot of a VIP, and `n_actions` counts the step's actions on addresses.
  */

@@ -3,8 +3,8 @@
 #include "ownership/holder/trial.h"
 
 #include "ownership/holder/holder_private.h"
-#include "table/fallback.h"
-#include "table/provider.h"
+#include "table/vip/fallback.h"
+#include "table/vip/provider.h"
 
 void trial_handle_event(struct core *core, const struct event *event)
 {

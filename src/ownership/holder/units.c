@@ -5,7 +5,7 @@
  */
 
 #include "ownership/holder/holder_private.h"
-#include "table/units.h"
+#include "table/vip/units.h"
 
 /* Units that have failed on all nodes are retried on the last one for at least this long. */
 #define RETRY_IN_PLACE_MIN_MS 20000

@@ -2,7 +2,7 @@
  * holder/dry_run.c. */
 
 #include "ownership/leader/leader_private.h"
-#include "table/provider.h"
+#include "table/vip/provider.h"
 
 /* Adds a step to the next proposal. One proposal is about one node, and the next plan finds the others. */
 static void queue_step(struct core *core, int slot, int node, enum dry_run_step step)

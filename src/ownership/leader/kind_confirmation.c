@@ -1,4 +1,4 @@
-/* Confirms the changes of the VIPs' kinds in the log (table/kind_change.h). */
+/* Confirms the changes of the VIPs' kinds in the log (table/vip/kind_change.h). */
 
 #include "ownership/leader/leader_private.h"
 #include "ownership/standing/kind_changes.h"

@@ -14,12 +14,12 @@
 #include "ownership/leader/leader_private.h"
 #include "ownership/standing/contact.h"
 #include "ownership/standing/departure.h"
-#include "table/fallback.h"
+#include "table/vip/fallback.h"
 #include "table/managed.h"
-#include "table/provider.h"
-#include "table/resting.h"
+#include "table/vip/provider.h"
+#include "table/service/resting.h"
 #include "table/role.h"
-#include "table/units.h"
+#include "table/vip/units.h"
 
 #define PATIENCE (10000 * MS) /* with a turn that would be unsafe now: perhaps something is about to settle */
 #define PLANNED_AT_ONCE 32768 /* VIPs times nodes: the planner takes a few hundred nanoseconds for each, and leases wait */

@@ -6,7 +6,7 @@
 #include "ownership/holder/stateless/link_reports.h"
 #include "ownership/leader/leader_private.h"
 #include "ownership/leader/move_pace.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 uint32_t moves_urgent(struct core *core, uint32_t n, time_ns now)
 {

@@ -8,7 +8,7 @@
 #include "ownership/holder/roll_call.h"
 #include "ownership/leader/leader_private.h"
 #include "ownership/lease/released.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 /* L1: how long a node that is well otherwise may take to learn of an entry. What Raft's connection loses it sends again after 200 ms at the
  * earliest, and then after 400, however short `suspect` is; a disk takes its time. Who is to release a VIP holds it meanwhile: there

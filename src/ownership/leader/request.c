@@ -6,7 +6,7 @@
 
 #include "ownership/leader/leader_private.h"
 #include "table/upgrade.h"
-#include "table/provider.h"
+#include "table/vip/provider.h"
 #include "table/role.h"
 
 /* The VIPs of the node that other hosts have; what the table knows already, or what was moved meanwhile, is left out. */

@@ -2,9 +2,9 @@
  * docs/design/units.md. */
 
 #include "ownership/leader/leader_private.h"
-#include "table/blocked.h"
-#include "table/fallback.h"
-#include "table/refusal.h"
+#include "table/vip/blocked.h"
+#include "table/vip/fallback.h"
+#include "table/vip/refusal.h"
 
 /* A failure this soon after an expiry doubles the time until the next one. */
 #define RELAPSE_WINDOW_NS (UNIT_FAILURE_EXPIRY_MAX_MS * MS)

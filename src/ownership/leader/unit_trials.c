@@ -2,10 +2,10 @@
  * on other nodes expire. See docs/design/serving.md. */
 
 #include "ownership/leader/leader_private.h"
-#include "table/fallback.h"
-#include "table/refusal.h"
-#include "table/serving.h"
-#include "table/units.h"
+#include "table/vip/fallback.h"
+#include "table/vip/refusal.h"
+#include "table/vip/serving.h"
+#include "table/vip/units.h"
 
 /* The leader scans all VIPs at this interval, which grows by SCAN_INTERVAL_PER_VIP_NS for each VIP. */
 #define SCAN_INTERVAL_NS (250 * MS)

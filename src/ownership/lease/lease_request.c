@@ -3,7 +3,7 @@
 #include "ownership/lease/lease_request.h"
 
 #include "ownership/lease/lease_private.h"
-#include "table/units.h"
+#include "table/vip/units.h"
 
 /* A delay is forgotten three to four of these periods after it happened. */
 #define DELAY_PERIOD_NS (20000 * MS)

@@ -1,7 +1,8 @@
 #ifndef VIPD_OWNERSHIP_STANDING_KIND_CHANGES_H
 #define VIPD_OWNERSHIP_STANDING_KIND_CHANGES_H
 
-/* Determines from the heartbeats which nodes may still serve a VIP as a stateless one (table/kind_change.h).
+/* Determines from the heartbeats which nodes may still serve a VIP as a stateless one
+ * (table/vip/kind_change.h).
  */
 
 #include "ownership/core.h"

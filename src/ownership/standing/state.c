@@ -7,7 +7,7 @@
 #include "ownership/lease/epoch.h"
 #include "ownership/standing/standing.h"
 #include "table/managed.h"
-#include "table/provider.h"
+#include "table/vip/provider.h"
 
 uint64_t core_leader(const struct core *core)
 {

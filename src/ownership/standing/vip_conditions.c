@@ -6,11 +6,11 @@
 #include "ownership/standing/standing.h"
 #include "ownership/standing/standing_private.h"
 #include "ownership/standing/vip_conditions.h"
-#include "table/provider.h"
-#include "table/refusal.h"
-#include "table/track.h"
-#include "table/units.h"
-#include "table/vmac.h"
+#include "table/vip/provider.h"
+#include "table/vip/refusal.h"
+#include "table/vip/track.h"
+#include "table/vip/units.h"
+#include "table/vip/vmac.h"
 
 #define NODE_NAMES_LEN_MAX 114 /* This leaves room for the error in a message of 192 bytes. */
 

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#include "table/blocked.h"
+#include "table/vip/blocked.h"
 #include "table/detail.h"
 #include "table/role_bar.h"
 #include "table/upgrade.h"

@@ -1,11 +1,12 @@
 /* This file applies COMMAND_ALARM, which turns the health check results that the leader has observed into
- * events of the history. The results are those of services' backends and of role checks (table/role.h). The
- * command also begins and ends the bars on stale primaries (table/role_bar.h). */
+ * events of the history. The results are those of services' backends and of role checks
+ * (table/role.h). The command also begins and ends the bars on stale primaries
+ * (table/role_bar.h). */
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
 #include "table/role_bar.h"
-#include "table/service_text.h"
+#include "table/service/service_text.h"
 
 /* The kinds of history events that mark the start and the end of an alarm, either for services or for role
  * checks. */

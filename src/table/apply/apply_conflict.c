@@ -1,15 +1,15 @@
-/* Records the obstacles that the owners of VIPs report (table/obstacle.h). They are shown to users, and excuse an owner that does not
+/* Records the obstacles that the owners of VIPs report (table/vip/obstacle.h). They are shown to users, and excuse an owner that does not
  * hold its VIP. The set of nodes that have refused a VIP outlasts its moves, so that it goes on to a node that has not. */
 
 #include <string.h>
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
-#include "table/first_probe.h"
-#include "table/provider.h"
-#include "table/refusal.h"
-#include "table/serving.h"
-#include "table/units.h"
+#include "table/vip/first_probe.h"
+#include "table/vip/provider.h"
+#include "table/vip/refusal.h"
+#include "table/vip/serving.h"
+#include "table/vip/units.h"
 
 static const enum history_kind CONFLICT_EVENTS[] = {
     [CONFLICT_NONE] = HISTORY_CONFLICT_END,

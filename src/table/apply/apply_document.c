@@ -7,9 +7,9 @@
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
-#include "table/first_probe.h"
+#include "table/vip/first_probe.h"
 #include "table/format.h"
-#include "table/units.h"
+#include "table/vip/units.h"
 
 #define WORDS (VIPS_MAX / 64)
 

@@ -8,12 +8,12 @@
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
-#include "table/fallback.h"
+#include "table/vip/fallback.h"
 #include "table/format.h"
-#include "table/refusal.h"
-#include "table/resting.h"
-#include "table/serving.h"
-#include "table/units.h"
+#include "table/vip/refusal.h"
+#include "table/service/resting.h"
+#include "table/vip/serving.h"
+#include "table/vip/units.h"
 
 #define BIT(state) (1u << (state))
 #define SSH_CONNECTION_LOST_STATUS 255

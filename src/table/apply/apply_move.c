@@ -2,9 +2,9 @@
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
-#include "table/early_move.h"
+#include "table/vip/early_move.h"
 #include "table/format.h"
-#include "table/provider.h"
+#include "table/vip/provider.h"
 
 /* L0; and a witness can never own. L3 (the last move is settled) is the leader's duty: what settles a move is heard,
  * not logged. */

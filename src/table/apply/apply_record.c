@@ -5,10 +5,10 @@
 
 #include "table/apply/apply.h"
 #include "table/branch.h"
-#include "table/fallback.h"
-#include "table/first_probe.h"
+#include "table/vip/fallback.h"
+#include "table/vip/first_probe.h"
 #include "table/format.h"
-#include "table/provider.h"
+#include "table/vip/provider.h"
 
 #include "table/history.h"
 

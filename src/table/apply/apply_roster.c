@@ -5,7 +5,7 @@
 #include "table/apply/apply.h"
 #include "table/apply/former.h"
 #include "table/detail.h"
-#include "table/fallback.h"
+#include "table/vip/fallback.h"
 #include "table/format.h"
 #include "table/managed.h"
 

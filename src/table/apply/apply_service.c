@@ -11,10 +11,10 @@
 #include "table/attribute/type.h"
 #include "table/detail.h"
 #include "table/role_bar.h"
-#include "table/service_host.h"
-#include "table/service_judge.h"
-#include "table/service_pool.h"
-#include "table/service_text.h"
+#include "table/service/service_host.h"
+#include "table/service/service_judge.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_text.h"
 
 #define POSITION_UNASSIGNED BACKENDS_MAX
 

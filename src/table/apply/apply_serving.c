@@ -1,9 +1,9 @@
 /* Applies COMMAND_SERVING, by which the leader records whether held VIPs serve their clients. */
 
 #include "table/apply/apply.h"
-#include "table/fallback.h"
-#include "table/refusal.h"
-#include "table/serving.h"
+#include "table/vip/fallback.h"
+#include "table/vip/refusal.h"
+#include "table/vip/serving.h"
 
 /* Returns the VIP that `item` names, or NULL if it has been moved or deleted since (rule L0). */
 static struct vip *find_unmoved_vip(struct table *table, const struct move *item)

@@ -6,12 +6,12 @@
 #include "table/apply/apply.h"
 #include "table/compact_spec.h"
 #include "table/detail.h"
-#include "table/first_probe.h"
+#include "table/vip/first_probe.h"
 #include "table/format.h"
 #include "table/lookup.h"
 #include "table/role_bar.h"
-#include "table/units.h"
-#include "table/vip_texts.h"
+#include "table/vip/units.h"
+#include "table/vip/vip_texts.h"
 
 /* ------------------------------------------------------------------ attributes */
 

@@ -10,7 +10,7 @@
 #include "table/attribute/type.h"
 #include "table/format.h"
 #include "table/target.h"
-#include "table/vmac.h"
+#include "table/vip/vmac.h"
 
 /* These macros fill in a row's `offset` together with its `size` or, for a list, its `n_offset`. */
 #define MEMBER(tag, member) offsetof(struct tag, member), sizeof((struct tag *)0)->member

@@ -100,7 +100,8 @@ extern const struct attribute TIMING_ATTRIBUTES[TIMING_ATTRIBUTES_N];
 /* This table describes the fields of struct voting. */
 extern const struct attribute VOTING_ATTRIBUTES[VOTING_ATTRIBUTES_N];
 
-/* This table describes the fields of struct receiver. The table for services is in table/service_text.h. */
+/* This table describes the fields of struct receiver. The table for services is in
+ * table/service/service_text.h. */
 extern const struct attribute RECEIVER_ATTRIBUTES[RECEIVER_KEYS_N];
 
 /*

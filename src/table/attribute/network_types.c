@@ -7,13 +7,13 @@
 #include "base/buffer.h"
 #include "table/apply/apply.h"
 #include "table/attribute/type.h"
-#include "table/community.h"
+#include "table/vip/community.h"
 #include "table/detail.h"
-#include "table/open_ports.h"
+#include "table/vip/open_ports.h"
 #include "table/format.h"
-#include "table/route.h"
-#include "table/track.h"
-#include "table/vmac.h"
+#include "table/vip/route.h"
+#include "table/vip/track.h"
+#include "table/vip/vmac.h"
 #include "table/zone.h"
 
 /* ------------------------------------------------------------------ addresses */

@@ -8,7 +8,7 @@
 #include "table/attribute/type.h"
 #include "table/detail.h"
 #include "table/target.h"
-#include "table/units.h"
+#include "table/vip/units.h"
 
 /* ------------------------------------------------------------------ programs */
 

@@ -5,10 +5,10 @@
 
 #include "base/buffer.h"
 #include "table/attribute/type.h"
-#include "table/service_host.h"
-#include "table/service_pool.h"
-#include "table/service_ports.h"
-#include "table/service_text.h"
+#include "table/service/service_host.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_ports.h"
+#include "table/service/service_text.h"
 #include "table/target.h"
 
 #define BACKEND_TEXT_SIZE (NAME_SIZE + 32) /* enough for "NODE:PORT=WEIGHT" and for an address */

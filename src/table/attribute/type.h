@@ -93,7 +93,7 @@ extern const struct attribute_type ATTRIBUTE_PINNED;           /* an int8_t with
 /* network_types.c defines these types. Each list is stored as one comma-separated string. */
 extern const struct attribute_type ATTRIBUTE_ADDRESS;     /* a struct prefix */
 extern const struct attribute_type ATTRIBUTE_DEV;         /* an interface name in a char[DEV_SIZE] */
-extern const struct attribute_type ATTRIBUTE_VMAC;        /* a uint16_t, as in table/vmac.h */
+extern const struct attribute_type ATTRIBUTE_VMAC;        /* a uint16_t, as in table/vip/vmac.h */
 extern const struct attribute_type ATTRIBUTE_LINKS;       /* a list of tracked interfaces */
 extern const struct attribute_type ATTRIBUTE_ROUTES;      /* a list of routes */
 extern const struct attribute_type ATTRIBUTE_RULES;       /* a list of policy routing rules */

@@ -6,7 +6,7 @@
 #include "document/document.h"
 #include "table/format.h"
 #include "table/object_command.h"
-#include "table/service_text.h"
+#include "table/service/service_text.h"
 #include "wire/command.h"
 
 #define YAML_SIZE 2048

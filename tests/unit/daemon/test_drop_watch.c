@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "daemon/fence/drop_watch.h"
-#include "io/fence/fence.h"
+#include "io/fence/ebpf/fence.h"
 
 #define SELF 0
 #define OTHER 1

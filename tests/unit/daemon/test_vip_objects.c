@@ -10,7 +10,7 @@
 
 #include "daemon/vip/objects.h"
 #include "table/lookup.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 #define OBJECTS_MAX 8
 #define IFINDEX 3

@@ -16,7 +16,7 @@
 #include <linux/if_packet.h>
 
 #include "balance_scene.h"
-#include "io/fence/tcx.h"
+#include "io/fence/ebpf/tcx.h"
 #include "io/process/privilege.h"
 
 static void test_tcp_reaches_all_backends_and_gets_replies(void **state)

@@ -13,7 +13,7 @@
 
 #include "io/bgp/bird.h"
 #include "table/bgp.h"
-#include "table/community.h"
+#include "table/vip/community.h"
 
 static void test_bird_session_line_gives_state_and_error(void **state)
 {

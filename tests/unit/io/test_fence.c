@@ -18,7 +18,7 @@
 #include "table/limits.h"
 #include "fence_bed.h"
 #include "fence_frame.h"
-#include "io/fence/fence.h"
+#include "io/fence/ebpf/fence.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 

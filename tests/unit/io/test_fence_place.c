@@ -14,9 +14,9 @@
 #include <sys/wait.h>
 
 #include "fence_bed.h"
-#include "io/fence/fence.h"
-#include "io/fence/tcx.h"
-#include "io/fence/tcx_name.h"
+#include "io/fence/ebpf/fence.h"
+#include "io/fence/ebpf/tcx.h"
+#include "io/fence/ebpf/tcx_name.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 

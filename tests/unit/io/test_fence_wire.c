@@ -21,7 +21,7 @@
 #include "fence_bed.h"
 #include "fence_frame.h"
 #include "fence_witness.h"
-#include "io/fence/fence.h"
+#include "io/fence/ebpf/fence.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 

@@ -11,10 +11,10 @@
 #include "fence_bed.h"
 #include "fence_frame.h"
 #include "fence_witness.h"
-#include "io/fence/fence.h"
-#include "io/fence/nft_fence.h"
-#include "io/fence/nft_ruleset.h"
-#include "io/fence/nft_tables.h"
+#include "io/fence/ebpf/fence.h"
+#include "io/fence/nft/nft_fence.h"
+#include "io/fence/nft/nft_ruleset.h"
+#include "io/fence/nft/nft_tables.h"
 
 #define LONG_LEASE_NS (200000 * BED_MS)
 #define SILENT_ROUNDS 5
@@ -297,17 +297,18 @@ static void test_small_renewals_extend_the_lease_without_a_gap(void **state)
     }
 }
 
-/* The packet fence enforces a lease by both a timeout and slices of the wall clock (io/fence/nft_lease.h). A
- * stalled renewal starts the timeout late, so only the slices can end the lease in time. */
+/* The packet fence enforces a lease by both a timeout and slices of the wall clock
+ * (io/fence/nft/nft_lease.h). A stalled renewal starts the timeout late, so only the slices can end the lease
+ * in time. */
 static void test_stalled_renewal_does_not_lengthen_the_lease(void **state)
 {
     open_fence(false);
     assert_lease_ends_in_time(500 * BED_MS, 0, 0, 100 * BED_MS);
 }
 
-/* The packet fence enforces a lease by both a timeout and slices of the wall clock (io/fence/nft_lease.h).
- * After the clock is set back, the slices reach too far into the future, so only the timeout can end the
- * lease in time. */
+/* The packet fence enforces a lease by both a timeout and slices of the wall clock
+ * (io/fence/nft/nft_lease.h). After the clock is set back, the slices reach too far into the future, so only
+ * the timeout can end the lease in time. */
 static void test_wall_clock_that_is_set_back_does_not_lengthen_the_lease(void **state)
 {
     open_fence(false);

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "io/fence/nft_lease.h"
+#include "io/fence/nft/nft_lease.h"
 
 #define MS UINT64_C(1000000)
 #define WALL_NS (UINT64_C(1800000000) * 1000 * MS)

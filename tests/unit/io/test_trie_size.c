@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "io/fence/kept_map.h"
-#include "io/fence/ports_map.h"
-#include "io/fence/trie_size.h"
+#include "io/fence/ebpf/kept_map.h"
+#include "io/fence/ebpf/ports_map.h"
+#include "io/fence/ebpf/trie_size.h"
 #include "table/limits.h"
 
 #define MIB (UINT64_C(1) << 20)

@@ -1,4 +1,4 @@
-/* Tests that io/fence/verifier_log.c finds the reason for a rejection in the eBPF verifier's log. */
+/* Tests that io/fence/ebpf/verifier_log.c finds the reason for a rejection in the eBPF verifier's log. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "io/fence/verifier_log.h"
+#include "io/fence/ebpf/verifier_log.h"
 
 #define LOG_BEGIN "libbpf: prog 'vipd_in': -- BEGIN PROG LOAD LOG --\n"
 #define LOG_END "-- END PROG LOAD LOG --\n"

@@ -2,7 +2,7 @@
 
 #include "kubernetes/decide/usage.h"
 #include "kubernetes_bed.h"
-#include "table/open_ports.h"
+#include "table/vip/open_ports.h"
 
 #define LAN "{'lan': {'addresses': ['10.0.1.1-10.0.1.3', 'fd00::100/127']}}"
 #define LOCAL "'externalTrafficPolicy': 'Local', 'healthCheckNodePort': 31000"

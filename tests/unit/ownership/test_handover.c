@@ -12,7 +12,7 @@
 
 #include "core_bed.h"
 #include "ownership/holder/release.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 #define NODE_A 0
 #define NODE_B 1

@@ -12,7 +12,7 @@
 #include "ownership/lease/lease_request.h"
 #include "table/stored/defaults.h"
 #include "table/timing.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 #define MESSAGE_SIZE 192
 

@@ -13,7 +13,7 @@
 #include "ownership/holder/stateless/link_decision.h"
 #include "ownership/holder/stateless/link_reports.h"
 #include "ownership/holder/stateless/link_scope.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 #define NODE_A 0 /* The core under test is this node's. */
 #define NODE_B 1

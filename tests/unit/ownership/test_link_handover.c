@@ -10,7 +10,7 @@
 
 #include "core_bed.h"
 #include "ownership/holder/stateless/link_decision.h"
-#include "table/stateless.h"
+#include "table/vip/stateless.h"
 
 #define VIP 0
 #define NODE_A 0

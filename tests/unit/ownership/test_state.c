@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 #include "wire/obstacle_fields.h"
 
 static int setup(void **state)

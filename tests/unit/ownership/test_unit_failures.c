@@ -13,11 +13,11 @@
 #include "api_cluster.h"
 #include "ownership/leader/leader_private.h"
 #include "ownership/view/lost_vips.h"
-#include "table/blocked.h"
-#include "table/fallback.h"
-#include "table/refusal.h"
-#include "table/serving.h"
-#include "table/vip_texts.h"
+#include "table/vip/blocked.h"
+#include "table/vip/fallback.h"
+#include "table/vip/refusal.h"
+#include "table/vip/serving.h"
+#include "table/vip/vip_texts.h"
 #include "wire/value.h"
 
 enum

@@ -1,7 +1,7 @@
 /* The planner: each step of its ladder. */
 
 #include "plan_bed.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 /* ------------------------------------------------------------------ the ladder, step by step */
 

@@ -1,7 +1,7 @@
 /* A managed VIP with one allowed node is exempt from that node's drain (table/managed.h). */
 
 #include "plan_bed.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 #define B 1
 

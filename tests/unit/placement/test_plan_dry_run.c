@@ -1,7 +1,7 @@
 /* Tests which planned moves wait for a dry run of an attach program on their target. */
 
 #include "plan_bed.h"
-#include "table/provider.h"
+#include "table/vip/provider.h"
 
 enum
 {

@@ -1,7 +1,7 @@
 /* These tests cover the planner's explanations of why a VIP is not placed on a node. */
 
 #include "plan_bed.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 /* Returns the reason that plan_explain() gives for placing, or not placing, a VIP on a node. */
 static enum condition_kind explain_placement(int vip, int node)

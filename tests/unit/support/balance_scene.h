@@ -10,7 +10,7 @@
 #include "balance_bed.h"
 #include "io/balance/balance.h"
 #include "io/balance/map.h"
-#include "io/fence/fence.h"
+#include "io/fence/ebpf/fence.h"
 #include "placement/slots.h"
 
 enum

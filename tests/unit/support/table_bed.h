@@ -16,7 +16,7 @@
 #include "table/attribute/attribute.h"
 #include "table/command.h"
 #include "table/format.h"
-#include "table/vmac.h"
+#include "table/vip/vmac.h"
 #include "table_digest.h"
 #include "empty_table.h"
 

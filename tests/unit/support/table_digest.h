@@ -10,10 +10,10 @@
 #include "table/table.h"
 #include "table/format.h"
 #include "table/lookup.h"
-#include "table/service_pool.h"
-#include "table/service_text.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_text.h"
 #include "table/timing.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 #include "wire/obstacle_fields.h"
 
 /* Field by field, so that neither padding nor the machine's byte order takes part. */

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "table/stored/defaults.h"
-#include "table/first_probe.h"
+#include "table/vip/first_probe.h"
 #include "table/format.h"
 #include "wire/snapshot.h"
 

@@ -8,9 +8,9 @@
 
 #include <cmocka.h>
 
-#include "table/keeping.h"
+#include "table/vip/keeping.h"
 #include "table/lookup.h"
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 #define NODE 0
 #define GROUP 0

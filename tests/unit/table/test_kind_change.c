@@ -1,4 +1,4 @@
-/* Tests when the table calls an address exclusive that was stateless (table/kind_change.h). */
+/* Tests when the table calls an address exclusive that was stateless (table/vip/kind_change.h). */
 
 #include "../support/table_bed.h"
 #include "wire/snapshot.h"

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "table/attribute/type.h"
-#include "table/receiver.h"
+#include "table/notify/receiver.h"
 
 static void test_resetting_a_list_attribute_drops_its_old_items(void **state)
 {

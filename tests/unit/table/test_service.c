@@ -13,8 +13,8 @@
 #include <cmocka.h>
 
 #include "document/cluster_document.h"
-#include "table/service_pool.h"
-#include "table/service_text.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_text.h"
 #include "table/table.h"
 
 /* Parses an attribute as a request gives it. Returns whether it is valid. */

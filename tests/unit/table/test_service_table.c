@@ -16,9 +16,9 @@
 #include "api/service/service.h"
 #include "document/cluster_document.h"
 #include "table/command.h"
-#include "table/service_host.h"
-#include "table/service_pool.h"
-#include "table/service_text.h"
+#include "table/service/service_host.h"
+#include "table/service/service_pool.h"
+#include "table/service/service_text.h"
 #include "table/table.h"
 #include "table_digest.h"
 

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "table/vip_texts.h"
+#include "table/vip/vip_texts.h"
 
 static struct table *table;
 

@@ -13,7 +13,7 @@
 
 #include "table/format.h"
 #include "table/compact_spec.h"
-#include "table/service_text.h"
+#include "table/service/service_text.h"
 #include "table/upgrade.h"
 #include "wire/command.h"
 #include "wire/obstacle_fields.h"

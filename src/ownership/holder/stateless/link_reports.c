@@ -7,8 +7,8 @@
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/stateless/link_scope.h"
-#include "table/track.h"
-#include "table/vip_texts.h"
+#include "table/vip/track.h"
+#include "table/vip/vip_texts.h"
 
 #define MISSED_HEARTBEATS 2
 #define HEARTBEAT_JITTER_NS (2 * MS)

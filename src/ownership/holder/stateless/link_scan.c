@@ -93,7 +93,7 @@ static bool is_candidate(const struct core *core, unsigned slot)
 {
     const struct vip *vip = &core->table->vips[slot];
 
-    /* Another host answered when the VIP was added, and may only be pausing (table/first_probe.h). */
+    /* Another host answered when the VIP was added, and may only be pausing (table/vip/first_probe.h). */
     if (core->shutdown.has_begun || core->pair.yield_at != 0 || vip->first_probe == FIRST_PROBE_MET_HOST) {
         return false;
     }

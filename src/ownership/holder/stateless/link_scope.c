@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/rule.h"
-#include "table/keeping.h"
-#include "table/kind_change.h"
-#include "table/preference.h"
+#include "table/vip/keeping.h"
+#include "table/vip/kind_change.h"
+#include "table/vip/preference.h"
 
 /* These are the parts of a place in the order of succession. The lowest bits break the ties. */
 #define ORDER_WITHOUT_VOTE (UINT32_C(1) << 7)

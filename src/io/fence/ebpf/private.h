@@ -1,0 +1,29 @@
+#ifndef VIPD_IO_FENCE_EBPF_PRIVATE_H
+#define VIPD_IO_FENCE_EBPF_PRIVATE_H
+
+/* What the files of the fence share: fence.c loads and times, place.c puts it on interfaces, vips.c keeps
+ * the set. libbpf is theirs alone. */
+
+#include "io/fence/ebpf/programs.h"
+
+struct fence_bpf;
+
+struct fence
+{
+    struct fence_bpf *skeleton;
+    uint64_t *lease, *lifetime; /* the kernel's memory */
+    int lock_fd;
+    int vips_fd, expiring_fd, kernel_has_fd, vip_links_fd, interfaces_fd, kept_fd, withheld_fd, ports_fd, watched_fd, served_ports_fd, known_clients_fd, alerts_fd;
+    struct port_rules port_rules; /* what the map `ports` has */
+    _Atomic bool vips_set; /* The thread that attaches the programs reads this flag. */
+    bool sealed; /* lease 0 for good */
+    int prog_fd[2][FENCE_SIDES_N]; /* [bare][side] */
+    uint32_t prog_id[2][FENCE_SIDES_N];
+    int first_fd[2][FENCE_SIDES_N]; /* those for tcx; 0: the kernel has none */
+    uint32_t first_id[2][FENCE_SIDES_N];
+};
+
+/* fence_remove_all without asking for the lock. */
+NODISCARD int fence_place_remove_everywhere(void);
+
+#endif
