@@ -7,6 +7,7 @@
 
 #include "seeds.h"
 #include "io/peers/seal.h"
+#include "wire/clients_report.h"
 #include "wire/flows.h"
 #include "wire/frame.h"
 #include "wire/heartbeat.h"
@@ -172,6 +173,20 @@ static void report(const char *name, uint8_t links, uint8_t prefixes)
     seed("report", name, bytes, len);
 }
 
+static void clients(void)
+{
+    static struct clients_report report = {.known_clients = {7}, .n_ports = 2, .ports = {{.n_answers = 3}, {.is_udp = true}}};
+    AUTO_ARENA(arena, 1 << 16);
+    void *bytes;
+    size_t len;
+
+    seed_need(endpoint_parse("10.0.0.50:80", &report.ports[0].at) == 0, "clients");
+    seed_need(endpoint_parse("[2001:db8::50]:53", &report.ports[1].at) == 0, "clients");
+    seed_need(value_encode(clients_report_encode(&report, &arena), 0, 1 << 16, &bytes, &len) == 0, "clients");
+    seed("clients", "two-ports", bytes, len);
+    free(bytes);
+}
+
 static void uptimes(void)
 {
     const struct uptime served = {.served = {1, {{1000, 9000}}}};
@@ -299,6 +314,7 @@ void seeds_peers(void)
     report("witness", 0, 0);
     report("two-links", 2, 2);
     report("full", 16, LINK_PREFIXES_MAX);
+    clients();
     uptimes();
     read_rounds();
     raft_messages();

@@ -1,90 +1,10 @@
-/* Encodes, parses and shows the counts of clients. See clients.h. */
+/* Shows the counts of clients. See clients.h. */
 
 #include "api/vip/clients.h"
 
 #include "api/problems/inventory.h"
 #include "api/request/call.h"
 #include "table/vip/dead_ports.h"
-
-const struct value *clients_report_encode(const struct clients_report *report, struct value_arena *arena)
-{
-    struct value *ports = value_array(arena);
-    struct value *clients = value_array(arena);
-
-    FOR_FIRST(port, report->ports, report->n_ports) {
-        value_push(arena, ports,
-                   value_row(arena,
-                             "at %s, udp %d, idle_ms %u, moved %ju, attempts %ju, answers %ju, refusals %ju",
-                             ENDPOINT_TEXT(&port->at), port->is_udp, port->idle_ms, port->moved,
-                             port->n_attempts, port->n_answers, port->n_refusals));
-    }
-    FOR_ALL(tag, report->known_clients) {
-        if (*tag != 0) {
-            value_push(arena, clients, value_uint(arena, *tag));
-        }
-    }
-    return value_row(arena, "ports %p, clients %p", ports, clients);
-}
-
-static void parse_port(const struct value *row, struct clients_report *report)
-{
-    struct served_port port = {.is_udp = value_get_bool(row, "udp", false),
-                               .idle_ms = (uint32_t)MIN(value_get_uint(row, "idle_ms", 0), UINT32_MAX),
-                               .moved = value_get_uint(row, "moved", 0),
-                               .n_attempts = value_get_uint(row, "attempts", 0),
-                               .n_answers = value_get_uint(row, "answers", 0),
-                               .n_refusals = value_get_uint(row, "refusals", 0)};
-
-    if (report->n_ports == SERVED_PORTS_MAX ||
-        endpoint_parse(value_get_string(row, "at", ""), &port.at) != 0) {
-        return;
-    }
-    if (report->n_ports > 0 && addr_compare(&report->ports[report->n_ports - 1].at.addr, &port.at.addr) > 0) {
-        return;
-    }
-    report->ports[report->n_ports] = port;
-    report->n_ports++;
-}
-
-void clients_report_parse(const struct value *args, struct clients_report *ret)
-{
-    const struct value *client = value_first(value_get(args, "clients"));
-
-    ret->n_ports = 0;
-    FOR_ITEMS(row, value_get(args, "ports")) {
-        parse_port(row, ret);
-    }
-    FOR_ALL(tag, ret->known_clients) {
-        *tag = (uint32_t)value_as_uint(client, 0);
-        client = client != NULL ? client->next : NULL;
-    }
-}
-
-unsigned clients_report_find_ports(const struct clients_report *report, const struct addr *vip,
-                                   const struct served_port **ret)
-{
-    unsigned first = 0;
-
-    *ret = NULL;
-    if (report == NULL) {
-        return 0;
-    }
-    for (unsigned end = report->n_ports; first < end;) {
-        unsigned middle = (first + end) / 2;
-
-        if (addr_compare(&report->ports[middle].at.addr, vip) < 0) {
-            first = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
-    unsigned n = 0;
-    while (first + n < report->n_ports && addr_equal(&report->ports[first + n].at.addr, vip)) {
-        n++;
-    }
-    *ret = &report->ports[first];
-    return n;
-}
 
 void api_put_clients(const struct api_call *call, struct value *row, int slot)
 {
