@@ -30,6 +30,10 @@
 #include "wire/arp_nd.h"
 
 #define FRAMES_PER_TURN 64 /* of one interface */
+/* After so many requests within FLOOD_WINDOW_MS, a socket is read only every FLOOD_PAUSE_MS. Its buffer holds what comes meanwhile. */
+#define FLOOD_REQUESTS 32
+#define FLOOD_WINDOW_MS 32
+#define FLOOD_PAUSE_MS 3
 #define BOUND_LINKS_MAX 16
 #define FRAME_SIZE 2048    /* the rest of a longer one is of no interest */
 #define RECEIVE_BUFFER (256 * 1024)
@@ -58,6 +62,8 @@ struct port
     int fd, ifindex; /* The index is ANY_IFINDEX for an unbound socket. */
     uint16_t protocol;
     char name[DEV_SIZE];
+    uint64_t window_start_ms;
+    unsigned n_requests; /* the requests for a hardware address since then */
 };
 
 struct ranges /* of IPv4 addresses */
@@ -73,6 +79,7 @@ struct ranges /* of IPv4 addresses */
 struct watch
 {
     struct handles handles;
+    uv_timer_t resume_timer;
     struct ranges ranges;
     bool routers; /* VRRP is listened for */
     struct watch_ops ops;
@@ -241,6 +248,7 @@ static void take_frame(struct port *port, const char *dev, const uint8_t *frame,
         watch->ops.message(watch->ud, &message, dev);
     }
     bool seeks = claims && is_address_resolution(&message);
+    port->n_requests += seeks;
     if (seeks && !uv_is_closing((uv_handle_t *)&port->poll)) {
         watch->ops.sought(watch->ud, &message.target, &message.sender, message.mac, dev);
     }
@@ -267,6 +275,38 @@ static void on_closed(uv_handle_t *handle)
     worker_queue(port->watch->worker, &port->closing);
 }
 
+static void on_readable(uv_poll_t *poll, int status, int events);
+
+static void on_resume(uv_timer_t *timer)
+{
+    const struct watch *watch = timer->data;
+
+    for (struct port *port = watch->ports; port; port = port->next) {
+        if (!uv_is_active((uv_handle_t *)&port->poll) && handles_start_lasting_poll(&port->poll, on_readable) < 0) {
+            abort(); /* Starting fails only if another handle polls the same descriptor. */
+        }
+    }
+}
+
+/* Call this function when the port has no more frames. */
+static void pause_if_flooded(struct port *port)
+{
+    struct watch *watch = port->watch;
+    uint64_t now_ms = uv_now(watch->handles.loop);
+
+    if (now_ms >= port->window_start_ms + FLOOD_WINDOW_MS) {
+        port->window_start_ms = now_ms;
+        port->n_requests = port->n_requests >= 2 * FLOOD_REQUESTS ? FLOOD_REQUESTS : 0;
+    }
+    if (port->n_requests <= FLOOD_REQUESTS) {
+        return;
+    }
+    uv_poll_stop(&port->poll.handle);
+    if (!uv_is_active((uv_handle_t *)&watch->resume_timer)) {
+        uv_timer_start(&watch->resume_timer, on_resume, FLOOD_PAUSE_MS, 0);
+    }
+}
+
 static void on_readable(uv_poll_t *poll, int status, int events)
 {
     struct port *port = poll->data;
@@ -282,6 +322,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
             TEXT_COPY(dev, name);
             take_frame(port, dev, frame, (size_t)size);
         } else if (size < 0 && errno == EAGAIN) {
+            pause_if_flooded(port);
             break;
         } /* else ENETDOWN, once: the interface went down or away */
     }
@@ -396,6 +437,7 @@ int watch_init(struct watch **ret, uv_loop_t *loop, struct worker *worker, const
     if (!watch) {
         return -ENOMEM;
     }
+    handles_add_timer(watch, &watch->resume_timer);
     watch->ranges.all = true;
     watch->ops = *ops;
     watch->ud = ud;
