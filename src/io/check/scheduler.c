@@ -7,10 +7,13 @@
 #include <sys/queue.h>
 #include <sys/resource.h>
 
+#include "base/fnv.h"
+
 #define SPREAD_STEP_MS 7u
 #define SPREAD_MAX_MS 1000u
 #define QUEUE_SCAN_DELAY_MS 10 /* One scan of the queues serves all runs that end within this time. */
 #define STUCK_AFTER_MS 500     /* A process that outlasts its result for this long cannot be killed. */
+#define BUCKETS_N 1024
 #define OPEN_FILES_PER_PLACE 4 /* A run has two descriptors at most, and the daemon needs some, too. */
 
 /* Backends leave these launcher slots to the node's own checks, and to hooks, arbiters and notifications. */
@@ -34,6 +37,7 @@ struct check_scheduler
     struct pool programs;
     struct pool connections;
     unsigned n_running_by_service[SERVICES_MAX];
+    LIST_HEAD(, scheduled_check) by_backend[BUCKETS_N]; /* the checks whose runs can be shared */
     uint64_t batch_ms;   /* the loop's time when a backend's check was last started */
     unsigned batch_size; /* the number of checks that were started at that time */
 };
@@ -65,6 +69,14 @@ struct scheduled_check
     bool is_overdue; /* The next run starts as soon as the current one is gone. */
     bool wants_extra_run;
     bool is_extra_run; /* This describes the run that has started last. */
+
+    /* Equal checks of a backend share their runs. */
+    bool is_shared; /* The check is in `by_backend`, and the members below describe its last job. */
+    LIST_ENTRY(scheduled_check) in_bucket;
+    struct endpoint backend;
+    struct check_spec spec;
+    uint64_t start_ms; /* the start of the last run whose result it gets */
+    struct check_result shared_result;
 };
 
 static void on_due(uv_timer_t *timer);
@@ -127,6 +139,82 @@ static void release_place(struct scheduled_check *check)
     }
 }
 
+/* ---------------------------------------------------------------- Shared runs */
+
+/* The other jobs differ by their service, or by the state of their backend. */
+static bool can_share(const struct check_job *job)
+{
+    return job->backend.addr.family != 0 && job->spec->kind != CHECK_EXEC && job->own == NULL &&
+           !job->is_udp && !job->skips_port;
+}
+
+static uint32_t get_bucket(const struct endpoint *backend)
+{
+    return (fnv32_hash(&backend->addr, sizeof backend->addr) + backend->port) % BUCKETS_N;
+}
+
+static bool has_job(const struct scheduled_check *check, const struct endpoint *backend,
+                    const struct check_spec *spec)
+{
+    return endpoint_equal(&check->backend, backend) && check_spec_equal(&check->spec, spec);
+}
+
+static void stop_sharing(struct scheduled_check *check)
+{
+    if (check->is_shared) {
+        LIST_REMOVE(check, in_bucket);
+        check->is_shared = false;
+    }
+}
+
+static void remember_job(struct scheduled_check *check, const struct check_job *job)
+{
+    struct check_scheduler *scheduler = check->scheduler;
+
+    stop_sharing(check);
+    if (!can_share(job)) {
+        return;
+    }
+    check->is_shared = true;
+    check->backend = job->backend;
+    check->spec = *job->spec;
+    check->start_ms = uv_now(check->handles.loop);
+    LIST_INSERT_HEAD(&scheduler->by_backend[get_bucket(&job->backend)], check, in_bucket);
+}
+
+/* The check runs again itself only if the next shared result is overdue. */
+static void on_shared_result(uv_timer_t *timer)
+{
+    struct scheduled_check *check = timer->data;
+    struct check_job job = {0};
+
+    if (check->state != SCHEDULE_IDLE) {
+        return;
+    }
+    check->ops->prepare_job(check->ud, &job);
+    if (can_share(&job) && has_job(check, &job.backend, job.spec)) {
+        set_next_run(check, (uint64_t)check->interval_ms + check->spec.timeout_ms);
+        check->ops->on_result(check->ud, &check->shared_result);
+    }
+}
+
+/* Runs that follow each other closely would make a check reach its verdict too soon. */
+static void share_result(const struct scheduled_check *check, const struct check_result *result)
+{
+    struct scheduled_check *other;
+
+    LIST_FOREACH(other, &check->scheduler->by_backend[get_bucket(&check->backend)], in_bucket) {
+        if (other->state != SCHEDULE_IDLE || other->interval_ms != check->interval_ms ||
+            check->start_ms < other->start_ms + check->interval_ms / 2 ||
+            !has_job(other, &check->backend, &check->spec)) {
+            continue;
+        }
+        other->start_ms = check->start_ms;
+        other->shared_result = *result;
+        uv_timer_start(&other->extra_timer, on_shared_result, 0, 0);
+    }
+}
+
 /* ---------------------------------------------------------------- Runs */
 
 static void on_run_result(void *ud, const struct check_result *result)
@@ -138,6 +226,9 @@ static void on_run_result(void *ud, const struct check_result *result)
     check->result_ms = uv_now(check->handles.loop);
     struct check_result reported = *result;
     reported.is_extra = check->is_extra_run;
+    if (check->is_shared) {
+        share_result(check, result);
+    }
     check->ops->on_result(check->ud, &reported);
 }
 
@@ -164,6 +255,7 @@ static void start_run(struct scheduled_check *check)
     check->is_overdue = false;
     check->is_extra_run = false;
     check->ops->prepare_job(check->ud, &job);
+    remember_job(check, &job);
     if (check_start(&check->run, check->handles.loop, &job, &OPS, check) < 0) {
         check->state = SCHEDULE_IDLE; /* Without memory, this run is skipped. */
         return;
@@ -318,6 +410,7 @@ void scheduled_check_stop(struct scheduled_check *check)
         break;
     }
     check->state = SCHEDULE_STOPPED;
+    stop_sharing(check);
     uv_timer_stop(&check->timer);
     check->wants_extra_run = false;
     uv_timer_stop(&check->extra_timer);

@@ -16,7 +16,7 @@
 /* on_result() may start, stop and free checks. prepare_job() may only change the interval. */
 struct scheduled_check_ops
 {
-    /* Completes the job for a run that starts now. The scheduler has set `launcher` and `https`. */
+    /* Completes the job for a run that starts now, or whose result an equal check has supplied. */
     void (*prepare_job)(void *ud, struct check_job *job);
     void (*on_result)(void *ud, const struct check_result *result);
 };
