@@ -16,6 +16,7 @@
 #include "document/cluster_document.h"
 #include "table/vip/first_probe.h"
 #include "table/object_command.h"
+#include "table/vip/fallback.h"
 #include "wire/value.h"
 
 /* Marks a reply that was made without a leader, and each of its rows, as `local`: the data may be stale. */
@@ -116,7 +117,8 @@ static bool is_noop_command(const struct table *table, const struct command *com
                table->vips[command->vip_set.vip].settings.enabled == command->vip_set.spec.settings.enabled;
     }
     if (command->type == COMMAND_DRAIN) {
-        return table->nodes[command->drain.node].draining == command->drain.on;
+        return table->nodes[command->drain.node].draining == command->drain.on &&
+               !fallback_does_repeated_drain_retry(table, command->drain.node);
     }
     if (command->type == COMMAND_SERVICE_DRAIN) {
         return api_is_backend_drained_as_wanted(table, command);

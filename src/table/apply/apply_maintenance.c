@@ -92,7 +92,7 @@ static bool conflict(const struct apply *apply, const char *sentence)
 
 static void set_draining(const struct apply *apply, struct node *node, bool on)
 {
-    if (on) {
+    if (on && !node->draining) {
         fallback_apply_drain(apply->table, (int)(node - apply->table->nodes));
     }
     if (node->draining != on && !node->removing) {

@@ -376,8 +376,9 @@ void apply_drain(const struct apply *apply)
         refuse(apply, OUTCOME_CONFLICT, "node %s is being removed", node->name);
         return;
     }
-    if (on) {
+    if (on && (!node->draining || fallback_does_repeated_drain_retry(apply->table, slot))) {
         fallback_apply_drain(apply->table, slot);
+        apply_mark_table_changed(apply);
     }
     if (node->draining != on) {
         node->draining = on;

@@ -284,7 +284,9 @@ void apply_node_remove(const struct apply *apply)
     }
     struct node *node = &apply->table->nodes[slot];
     if (!node->removing) {
-        fallback_apply_drain(apply->table, slot);
+        if (!node->draining) {
+            fallback_apply_drain(apply->table, slot);
+        }
         node->removing = node->draining = true;
         node->removal_index = apply->table->format >= KIND_CHANGES_FORMAT ? apply->index : 0;
         apply_record_drain_time_and_user(apply, node);

@@ -93,13 +93,23 @@ uint64_t fallback_find_nodes_for_drain_to_retry(const struct table *table, const
 {
     uint64_t failed = get_unit_failures_unless_owner_fails(vip);
 
-    if (failed == 0 || table->settings.unit_failure_expiry_ms == 0) {
-        return 0;
-    }
-    if (table->nodes[vip->owner].draining || has_untried_node(table, vip)) {
+    if (failed == 0 || table->settings.unit_failure_expiry_ms == 0 || has_untried_node(table, vip)) {
         return 0;
     }
     return failed & ~blocked_find_nodes(table, (int)(vip - table->vips));
+}
+
+bool fallback_does_repeated_drain_retry(const struct table *table, int node)
+{
+    if (table->format < REPEATED_DRAIN_FORMAT || !table->nodes[node].draining) {
+        return false;
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (vip->owner == node && fallback_find_nodes_for_drain_to_retry(table, vip) != 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void fallback_apply_drain(struct table *table, int node)

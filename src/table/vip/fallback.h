@@ -32,7 +32,10 @@ const struct vip *fallback_find_stuck_vip(const struct table *table, int node);
  * drain does so if no other node could hold the VIP, and unless the setting `unit-failure-expiry` is 0. */
 uint64_t fallback_find_nodes_for_drain_to_retry(const struct table *table, const struct vip *vip);
 
-/* Forgets those failures for the VIPs of `node`. Call this function before the node is marked as draining. */
+/* Returns whether a drain of a node that is drained already would try such nodes again. */
+bool fallback_does_repeated_drain_retry(const struct table *table, int node);
+
+/* Forgets those failures for the VIPs of `node`. */
 void fallback_apply_drain(struct table *table, int node);
 
 /* Writes why a VIP with fallback_get_unit_failures() stays on its owner. Returns `ret`. */

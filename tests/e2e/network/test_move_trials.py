@@ -61,7 +61,6 @@ def test_a_drain_to_a_closed_firewall_fails_until_that_is_opened(vip, kind, stat
             assert a.vipctl("vip", "show", vip)["cause"] == "clients-unanswered"
 
             delete_filters(b.netns, "inet host")
-            a.vipctl("undrain", "a")
             a.vipctl("drain", "a", "--wait")
             assert site.ask() == "b"
 
