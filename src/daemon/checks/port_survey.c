@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/heap.h"
+#include "daemon/vip/probe_source.h"
 #include "io/fence/ebpf/watched.h"
 #include "io/net/listeners.h"
 #include "table/vip/dead_ports.h"
@@ -15,6 +16,17 @@
 #define COUNTS_INTERVAL_MS 1000
 /* An answer or a refusal says something about its port for this long. */
 #define EVIDENCE_MS (10 * 60 * 1000)
+/* A listener at the node's own address may be another server, so the VIP does not return for it sooner. */
+#define RETURN_AFTER_MS 10000
+
+/* A dead port of a VIP that has left this node. */
+struct left_port
+{
+    int slot;
+    uint8_t protocol;
+    struct endpoint own;
+    bool has_listener;
+};
 
 /* The input and the result of one survey, which runs on a worker's thread. */
 struct survey_job
@@ -25,6 +37,11 @@ struct survey_job
     uint32_t known_clients[KNOWN_CLIENTS_N];
     unsigned n_dead;
     struct fence_port dead[DEAD_PORTS_MAX]; /* at most one for each VIP */
+
+    /* A server may bind to a VIP only when that arrives. On a node that the VIP has left, a listener at the
+     * node's own address therefore shows that the server is back. */
+    unsigned n_left;
+    struct left_port left[DEAD_PORTS_MAX];
 };
 
 struct port_survey
@@ -104,6 +121,9 @@ static void run_survey(void *data)
     if (n_ports < 0 || fence_read_known_clients(job->fence, job->known_clients) < 0) {
         return;
     }
+    FOR_FIRST(port, job->left, job->n_left) {
+        port->has_listener = listeners_may_exist_at(port->protocol, &port->own);
+    }
     qsort(ports, (size_t)n_ports, sizeof *ports, compare_ports);
     for (int first = 0, end = 0; first < n_ports && job->n_dead < DEAD_PORTS_MAX; first = end) {
         while (end < n_ports && addr_equal(&ports[end].at.addr, &ports[first].at.addr)) {
@@ -125,13 +145,48 @@ static void run_survey(void *data)
     ports = NULL;
 }
 
+static void list_left_ports(struct port_survey *survey)
+{
+    const struct context *context = survey->context;
+    const struct dead_ports *reported = &own_report_get(survey->deps.own_report)->faults.dead_ports;
+
+    FOR_FIRST(port, reported->items, reported->n) {
+        const struct vip *vip = &context->table->vips[port->vip];
+
+        if (!vip_is_there(vip) || context_owns_vip(context, vip)) {
+            continue;
+        }
+        const struct link *link = core_link_for(context->core, port->vip);
+        if (link == NULL) {
+            continue;
+        }
+        const struct endpoint own = {.addr = probe_source_choose(context, link, &vip->address.addr),
+                                     .port = port->number};
+        if (own.addr.family != 0) {
+            survey->data.left[survey->data.n_left] = (struct left_port){
+                .slot = port->vip, .protocol = port->is_udp ? IPPROTO_UDP : IPPROTO_TCP, .own = own};
+            survey->data.n_left++;
+        }
+    }
+}
+
+static bool is_server_back(const struct survey_job *job, int slot, const struct fence_port *port)
+{
+    FOR_FIRST(left, job->left, job->n_left) {
+        if (left->slot == slot) {
+            return left->has_listener && port->refused_ago_ms >= RETURN_AFTER_MS;
+        }
+    }
+    return false;
+}
+
 /* A report outlasts the VIP's move, but none begins after it, because a hook may stop the server then. */
 static bool should_report(const struct port_survey *survey, int slot, const struct fence_port *port)
 {
     const struct table *table = survey->context->table;
 
     if (slot == SLOT_NONE || !dead_ports_apply_to_vip(table, slot) ||
-        move_trials_include(survey->deps.trials, slot)) {
+        move_trials_include(survey->deps.trials, slot) || is_server_back(&survey->data, slot, port)) {
         return false;
     }
     return port->refusal_tenure == table->vips[slot].moved ||
@@ -175,14 +230,14 @@ static void report_clients(const struct port_survey *survey)
             continue;
         }
         is_urgent |= table->vips[slot].moved > survey->reported_index;
-        report->ports[report->n_ports] =
-            (struct served_port){.at = port->at,
-                                 .is_udp = port->protocol == IPPROTO_UDP,
-                                 .idle_ms = (uint32_t)MIN(port->answered_ago_ms, UINT32_MAX),
-                                 .moved = port->totals_tenure,
-                                 .n_attempts = port->n_attempts,
-                                 .n_answers = port->n_answers,
-                                 .n_refusals = port->n_refusals};
+        report->ports[report->n_ports] = (struct served_port){
+            .at = port->at,
+            .is_udp = port->protocol == IPPROTO_UDP,
+            .idle_ms = (uint32_t)MIN(port->answered_ago_ms, UINT32_MAX),
+            .moved = port->totals_tenure,
+            .n_attempts = port->n_attempts,
+            .n_answers = MIN(port->n_answers, port->n_attempts), /* Answers may be repeated. */
+            .n_refusals = port->n_refusals};
         report->n_ports++;
     }
     client_reports_publish(survey->deps.reports, report, is_urgent);
@@ -236,6 +291,7 @@ void port_survey_poll(struct port_survey *survey)
     survey->news = FENCE_NEWS_NONE;
     survey->started_ms = daemon_now_ms();
     survey->data = (struct survey_job){.fence = fence};
+    list_left_ports(survey);
     survey->job = (struct job){.work = run_survey, .data = &survey->data, .done = use_result, .ud = survey};
     worker_queue(survey->context->workers[WORKER_BGP], &survey->job);
 }
