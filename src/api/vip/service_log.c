@@ -17,6 +17,8 @@
 #define PAUSE_MIN_MS 1000
 #define CLOCK_STEP_MIN_MS 500
 #define RECENT_MS 1000
+/* A node has found a dead port by this time after the VIP's arrival, if clients keep coming. */
+#define DEAD_PORT_FOUND_MS 6000
 #define OUTDATED_TABLE_MS 3000
 /* Nodes notice the loss and the return of a quorum, and the verdict of a check, within this time of each
  * other. */
@@ -209,6 +211,27 @@ static void note_interruption(const struct api_call *call, const struct observat
     }
 }
 
+/* A VIP that leaves a node for a dead port soon after its arrival has not been served there. That also holds
+ * for a VIP that stays with such a port. */
+static void log_time_without_server(const struct api_call *call, int slot, const struct observation *seen,
+                                    struct vip_log *entry)
+{
+    const struct vip *vip = &call->table->vips[slot];
+    bool has_fled = vip->reason == REASON_HEALTH && vip->cause.kind == CONDITION_PORT_DEAD;
+    int64_t found_ms = vip->moved_ms != entry->fled_ms && has_fled ? vip->moved_ms : 0;
+
+    if (found_ms == 0 && seen->fault.kind == CONDITION_PORT_DEAD && entry->state != LOGGED_FAULTY) {
+        found_ms = call->view->wall_ms;
+    }
+    if (entry->fled_ms != 0 && found_ms != 0 && found_ms < entry->fled_ms + DEAD_PORT_FOUND_MS) {
+        const struct period fault = {entry->fled_ms, found_ms};
+
+        periods_remove(&entry->uptime.served, fault);
+        periods_add(&entry->uptime.faulty, fault);
+    }
+    entry->fled_ms = has_fled ? vip->moved_ms : 0;
+}
+
 /* When a quorum returns, the table may still have a fault that the VIP's holder has seen end. */
 static bool is_recorded_fault_outdated(const struct service_log *log, const struct api_call *call, int slot)
 {
@@ -242,6 +265,7 @@ static void observe_vip(struct service_log *log, const struct api_call *call, co
         log_change(call, slot, &seen, entry);
         log->n_changes++;
     }
+    log_time_without_server(call, slot, &seen, entry);
     note_interruption(call, &seen, entry);
     if (seen.state == LOGGED_SERVED && !is_recorded) {
         entry->fault = CONDITION_NONE;

@@ -28,6 +28,7 @@ struct vip_log
     uint32_t recovery_lag_ms; /* how late the end of the present fault will show */
     int64_t interrupted_ms;   /* since when this node has seen that the VIP is not served, or 0 */
     int64_t faulty_ms;        /* when it first saw a fault since then, or 0 */
+    int64_t fled_ms;          /* the time of the last move if that was for a dead port, or 0 */
 };
 
 /* It begins zeroed. */

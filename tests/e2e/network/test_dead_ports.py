@@ -5,6 +5,7 @@ import time
 import pytest
 
 from cluster import wait_until
+from outage_client import TOLERANCE_S, list_recorded_lengths
 from plain_site import N_CLIENTS, OTHER_PORT, PORT, TCP, UDP, VIP4, VIP6, open_site, open_socket
 from stories import cut_power
 from waits import eventually, stays
@@ -29,6 +30,34 @@ def test_a_stateless_vip_finds_the_node_whose_server_runs(vip, kind):
         site.start_server(a)
         wait_until(lambda: site.ask() == "a", "a answers again", every=0.05)
         eventually(site.get_problems, "")
+
+
+def test_a_vip_returns_to_a_server_that_binds_to_it_only_when_it_arrives():
+    with open_site(kind=UDP) as site:
+        a, b, _ = site.cluster
+        a.vipctl("vip", "set", VIP4, "--nodes", "a,b", "--wait")
+        servers = [site.start_server(node) for node in (a, b)]
+        site.serve_clients()
+        servers[0].close()
+        wait_until(lambda: site.ask() == "b", "b answers", every=0.05)
+        site.start_server(a, address=a.ip4)
+        servers[1].close()
+        wait_until(lambda: not site.ask() and a.has(VIP4), "the VIP returns", every=0.05)
+
+
+def test_an_outage_includes_the_time_on_each_node_without_a_server():
+    with open_site() as site:
+        a = site.cluster["a"]
+        server = site.start_server(a)
+        site.serve_clients()
+        server.close()
+        stopped_at = time.monotonic()
+        wait_until(lambda: not site.ask() and a.vipctl("vip", "show", VIP4).get("outage"), "the VIP has an outage", every=0.05)
+        site.start_server(a)
+        wait_until(site.ask, "a answers again", every=0.05)
+        length_s = time.monotonic() - stopped_at
+        lengths = eventually(lambda: list_recorded_lengths(a.rows("history")))
+        assert lengths == pytest.approx([length_s], abs=TOLERANCE_S)
 
 
 def test_a_server_may_start_after_the_vip_has_returned():
