@@ -1,6 +1,5 @@
 """Tests that equal checks run once, and that a flood of ARP requests does not wake the daemon for each of them."""
 
-import contextlib
 import pathlib
 import re
 import socket
@@ -46,7 +45,7 @@ def test_equal_checks_of_a_backend_run_once_and_reach_every_service():
 
 def test_a_flood_of_arp_requests_is_read_in_batches():
     n_requests = 5000
-    with Cluster(1, CALM) as cluster, contextlib.closing(kernel.inside(cluster.client, lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW))) as raw:
+    with Cluster(1, CALM) as cluster, kernel.inside(cluster.client, lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW)) as raw:
         (node,) = cluster.start().wait_formed()
         cluster.add_vip(f"{VIP}/16")
         raw.bind(("eth0", 0))
