@@ -336,6 +336,11 @@ static void add_changed_service_row(const struct api_call *call, struct value *r
     const struct api_service_report *report = api_get_primary_service_report(call, slot);
     struct service_health health_before = api_get_service_health(before, report);
     struct service_health health_after = api_get_service_health(after, report);
+    for (int i = 0; i < after->n_backends; i++) {
+        if (!has_current_or_removed_backend(before, &after->backends[i].at)) {
+            health_after.passing |= UINT32_C(1) << i; /* A new backend is expected to work. */
+        }
+    }
     unsigned percent = compute_remapped_connections_percent(
         before, service_select_backends_for_new_flows(before, &health_before, NULL), after,
         service_select_backends_for_new_flows(after, &health_after, NULL));
