@@ -11,13 +11,15 @@
 
 #define UNDO_WHY_SIZE 256
 
-/* The VIPs and services that a change may affect, and that were served before it. Both are sets of slots. */
+/* The VIPs and services that a change may affect, and that were served before it. All are sets of slots. */
 struct watched
 {
     uint16_t n_vip_words; /* The words after these counts are zero. */
     uint16_t n_service_words;
+    uint16_t n_busy_words;
     uint64_t vips[VIPS_MAX / 64];
     uint64_t services[(SERVICES_MAX + 63) / 64];
+    uint64_t busy[(SERVICES_MAX + 63) / 64]; /* the services whose clients must keep coming */
 };
 
 /* These values are stored. */

@@ -97,7 +97,8 @@ static FIELDS(SET_WORD, ITEM_UINT(uint64_t, UINT64_MAX));
 
 FIELDS(WATCHED_FIELDS,
     LIST(watched, vips, n_vip_words, VIPS_MAX / 64, SET_WORD),
-    LIST(watched, services, n_service_words, (SERVICES_MAX + 63) / 64, SET_WORD));
+    LIST(watched, services, n_service_words, (SERVICES_MAX + 63) / 64, SET_WORD),
+    LIST(watched, busy, n_busy_words, (SERVICES_MAX + 63) / 64, SET_WORD));
 
 FIELDS(VOTING_FIELDS,
     UINT_UPTO(voting, count, VOTERS_MAX),

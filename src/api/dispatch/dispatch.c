@@ -159,6 +159,7 @@ static void save_watched(const struct api_call *call, struct command *command)
         value_put_uint(note->arena, note->wait, "previous", call->table->revision);
     }
     if (wants_undo) {
+        api_watch_busy_services(call, &command->apply, &watched);
         command->apply.is_watched = true;
         command->apply.watched = watched;
     }

@@ -2,8 +2,11 @@
 
 #include "api/dispatch/watched.h"
 
+#include <string.h>
+
 #include "api/problems/condition_text.h"
 #include "api/service/service_report.h"
+#include "api/service/service_rows.h"
 #include "api/vip/served.h"
 #include "table/object_command.h"
 #include "table/service/service_pool.h"
@@ -156,6 +159,22 @@ static struct harm judge_service(const struct api_call *call, int slot)
     return worst;
 }
 
+static struct harm judge_clients(const struct api_call *call, int slot)
+{
+    const struct service *service = &call->table->services[slot];
+
+    FOR_FIRST(member, service->vips, service->n_vips) {
+        const struct api_service_report *report =
+            api_get_service_report(call, call->table->vips[*member].owner, slot);
+
+        if (report != NULL && report->used >= service->changed) {
+            return (struct harm){.level = HARM_NONE};
+        }
+    }
+    return (struct harm){HARM_SUSPECTED, service->name,
+                         api_format(call, "the clients of service %s have stopped coming", service->name)};
+}
+
 /* Returns `scan` after filling it, or NULL if so few VIPs are watched that it would cost more than it saves.
  */
 static const struct served_scan *scan_if_many(const struct api_call *call, const struct watched *watched,
@@ -189,6 +208,11 @@ struct harm api_find_harm(const struct api_call *call, const struct watched *wat
     FOR_VIPS(slot, vip, call->table) {
         if (bitset_test(watched->vips, slot) && worst.level != HARM_CERTAIN) {
             keep_worse(&worst, judge_vip(call, scan, slot));
+        }
+    }
+    for (int slot = 0; slot < call->table->services_end; slot++) {
+        if (bitset_test(watched->busy, slot)) {
+            keep_worse(&worst, judge_clients(call, slot));
         }
     }
     return worst;
@@ -351,6 +375,37 @@ bool api_choose_watched(const struct api_call *call, const struct command *comma
         }
     }
     return ret->n_vip_words + ret->n_service_words > 0;
+}
+
+static bool is_reached_alike(const struct service *a, const struct service *b)
+{
+    if (a->protocol != b->protocol || a->n_vips != b->n_vips || a->n_ports != b->n_ports ||
+        a->n_allow != b->n_allow) {
+        return false;
+    }
+    return memcmp(a->vips, b->vips, a->n_vips * sizeof *a->vips) == 0 &&
+           memcmp(a->ports, b->ports, a->n_ports * sizeof *a->ports) == 0 &&
+           memcmp(a->allow, b->allow, a->n_allow * sizeof *a->allow) == 0;
+}
+
+void api_watch_busy_services(const struct api_call *call, const struct apply_command *document,
+                             struct watched *watched)
+{
+    const struct object_list *list = &document->objects[OBJECT_SERVICE];
+
+    FOR_FIRST(item, list->items, list->n) {
+        int slot = table_service_by_name(call->table, item->spec.name);
+
+        if (item->gone || slot == SLOT_NONE || !bitset_test(watched->services, slot) ||
+            is_reached_alike(&call->table->services[slot], &item->spec.service)) {
+            continue;
+        }
+        const struct api_service_report *report = api_get_primary_service_report(call, slot);
+        if (report != NULL && report->is_busy) {
+            bitset_assign(watched->busy, slot, true);
+            watched->n_busy_words = LENGTH(watched->busy);
+        }
+    }
 }
 
 /* ------------------------------------------------------------------------------- The argument of a wait */

@@ -27,6 +27,11 @@ struct harm
 bool api_choose_watched(const struct api_call *call, const struct command *command, bool includes_unknown,
                         struct watched *ret);
 
+/* Adds the watched services that keep getting clients, and whose VIPs, ports or `allow` the document changes.
+ * No check shows a mistake in those. */
+void api_watch_busy_services(const struct api_call *call, const struct apply_command *document,
+                             struct watched *watched);
+
 /* Returns the worst harm among `watched`, after the change at the log index `index`. */
 struct harm api_find_harm(const struct api_call *call, const struct watched *watched, uint64_t index);
 

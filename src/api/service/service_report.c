@@ -117,6 +117,7 @@ const struct value *api_encode_service_report(struct value_arena *arena, const c
 
     struct value *args = value_row(arena, "name %s, created %ju, changed %ju, checked %ju", name,
                                    report->created, report->changed, report->checked);
+    value_fill(arena, args, "used %ju, busy %d", report->used, report->is_busy);
     if (report->is_standby) {
         value_put_bool(arena, args, "standby", true);
     }
@@ -179,6 +180,8 @@ int api_parse_service_report(const struct table *table, const struct control_req
     ret->created = value_get_uint(args, "created", 0);
     ret->changed = value_get_uint(args, "changed", 0);
     ret->checked = value_get_uint(args, "checked", 0);
+    ret->used = value_get_uint(args, "used", 0);
+    ret->is_busy = value_get_bool(args, "busy", false);
     ret->is_standby = value_get_bool(args, "standby", false);
     ret->is_from_backend = value_get_bool(args, "from_backend", false);
     if (slot == SLOT_NONE || table->services[slot].created != ret->created) {

@@ -2,8 +2,10 @@
 
 import contextlib
 import json
+import re
 import socket
 import subprocess
+import threading
 
 import kernel
 import pytest
@@ -96,6 +98,53 @@ def test_a_wrong_check_is_undone_and_a_right_change_stays():
         a.vipctl("apply", "-f", right, "--undo")
         assert not a.vipctl("diff", "-f", right)["differs"]
         assert [row["subject"] for row in list_events(a, "undo")] == ["web"]
+
+
+@contextlib.contextmanager
+def keep_clients_coming(cluster):
+    stopped = threading.Event()
+
+    def ask():
+        while not stopped.wait(0.2):
+            is_served(cluster)
+
+    thread = threading.Thread(target=ask)
+    thread.start()
+    try:
+        yield
+    finally:
+        stopped.set()
+        thread.join()
+
+
+@pytest.mark.parametrize(("right", "wrong"), [
+    ("allow: all", "allow: [192.0.2.0/24]"),
+    pytest.param("ports: [80]", "ports: [88]", marks=pytest.mark.release),
+    pytest.param(f"{WEB}/16", "10.77.1.11/16", marks=pytest.mark.release),
+])  # fmt: skip
+def test_a_change_that_shuts_the_clients_out_is_undone(right, wrong):
+    with start_site(1) as cluster, keep_clients_coming(cluster):
+        (a,) = cluster
+        path = write_document(cluster)
+        text = path.read_text()
+        path.write_text(text.replace("allow: all", "allow: [10.77.0.0/16]"))
+        a.vipctl("apply", "-f", path, "--undo")  # That takes long enough for the service to count as busy.
+        path.write_text(text)
+        a.vipctl("apply", "-f", path, "--undo")
+
+        path.write_text(text.replace(right, wrong))
+        error = fail(a, "apply", "--prune", "-f", path, "--undo")
+        assert error["cause"] == "undone" and "have stopped coming" in error["error"]
+        assert is_served(cluster)
+
+
+def test_diff_expects_a_new_backend_to_get_its_share():
+    with start_site(1) as cluster:
+        (a,) = cluster
+        path = write_document(cluster)
+        path.write_text(path.read_text().replace("to: [", f"to: ['10.77.0.201:{PORT}', "))
+        (percent,) = re.findall(r"(\d+) % of new connections", " ".join(a.vipctl_raw("diff", "-f", path).stdout.split()))
+        assert 40 <= int(percent) <= 60
 
 
 @pytest.mark.parametrize("step", ["watching", pytest.param("decided", marks=pytest.mark.release)])
