@@ -103,6 +103,10 @@ static void test_a_timer_postponed_within_its_slack_is_no_stall(void **state)
     unsigned n_postponed = 0;
 
     bed_lead(bed);
+    /* The leader's scan of VIPs with units has such a slack. */
+    int slot = bed_vip(bed, 0);
+    assert_true(
+        table_set_vip_strings(bed->table, slot, &(struct vip_texts){.unit = "app.service"}, VIP_SET_UNIT));
     run_timer_events_and_heartbeats(bed, 20);
     for (int i = 0; i < 100; i++) {
         if (bed->actions->latest > bed->actions->deadline) {

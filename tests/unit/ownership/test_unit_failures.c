@@ -379,8 +379,9 @@ static void test_drain_tries_a_failed_node_only_once(void **state)
     drain(NODE_C);
     fail_units_on(NODE_B);
     cluster_pass(cluster, 3000);
-    drain(NODE_C);
     assert_ptr_equal(fallback_find_stuck_vip(cluster->table, NODE_C), web);
+    drain(NODE_C); /* The administrator may have repaired b. */
+    assert_int_equal(web->owner, NODE_B);
 }
 
 static unsigned count_seconds_until_b_is_forgiven(void)
