@@ -16,6 +16,8 @@
 /* A service is busy when clients have connected for BUSY_AFTER_MS, with no pause of BUSY_PAUSE_MS. */
 #define BUSY_AFTER_MS 5000
 #define BUSY_PAUSE_MS 2000
+/* A new node has loaded its programs, and has a lease, by this time after its admission. */
+#define JOIN_MS 3000
 #define RESTING_PAUSE_MS 1000u /* the longest pause between two checks of a resting backend */
 
 struct checked_backend
@@ -27,6 +29,8 @@ struct checked_backend
     bool is_resting;
     bool takes_no_connections; /* The backend is drained or removed. */
     bool is_removed;           /* A removed backend is checked as long as it has connections. */
+    bool is_on_stranger;       /* As of the last poll, its host has never been admitted. */
+    uint64_t joined_ms;        /* when its host was admitted for the first time, or 0 */
     bool is_on_admitted_node;  /* as of the last poll */
     bool is_fenced;            /* Its node has been fenced, and no run of the check has passed since. */
     bool is_unproven;          /* See struct service_health. */
@@ -617,6 +621,10 @@ static void mark_fenced_backends(struct backends *backends, int slot)
         int node = table_node_by_addr(table, &backend->status.at.addr);
         bool is_admitted = node != SLOT_NONE && table->nodes[node].status == NODE_ADMITTED;
 
+        if (backend->is_on_stranger && is_admitted) {
+            backend->joined_ms = daemon_now_ms();
+        }
+        backend->is_on_stranger = node == SLOT_NONE || table->nodes[node].gen == 0;
         if (backend->is_on_admitted_node && !is_admitted && node != SLOT_NONE &&
             node != context_own_slot(backends->context)) {
             backend->is_fenced = true;
@@ -932,6 +940,18 @@ uint32_t backends_get_fenced(const struct backends *backends, int service)
         }
     }
     return fenced;
+}
+
+bool backends_is_host_joining(const struct backends *backends, int service, const struct endpoint *at)
+{
+    const struct checked_backend *backend = find_backend(&backends->services[service], at);
+
+    if (backend == NULL ||
+        table_node_by_addr(backends->context->table, &at->addr) == context_own_slot(backends->context)) {
+        return false;
+    }
+    return backend->is_on_stranger ||
+           (backend->joined_ms != 0 && daemon_now_ms() < backend->joined_ms + JOIN_MS);
 }
 
 const struct service_status *backends_get_service_status(const struct backends *backends, int service)

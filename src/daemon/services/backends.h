@@ -60,6 +60,10 @@ struct service_health backends_get_service_health(const struct backends *backend
 /* Returns the backends, by their positions, whose node has been fenced since they last passed a check. */
 uint32_t backends_get_fenced(const struct backends *backends, int service);
 
+/* Returns whether the backend's host is no node yet, or has only just become one. It cannot take the clients'
+ * packets unchanged then. */
+bool backends_is_host_joining(const struct backends *backends, int service, const struct endpoint *at);
+
 /* Stores the flow counts of one backend. `index` is the last applied log index when the counting began. */
 void backends_store_flow_counts(struct backends *backends, const struct balance_count *count, uint64_t index);
 

@@ -309,6 +309,8 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
     for (int i = 0; i < service_count_backends_including_removed(service); i++) {
         const struct backend *backend = &service->backends[i];
         const struct addr *own = datapath_find_own_address(context, &backend->at.addr);
+        bool needs_snat = has_bit(lost, i) || backends_is_host_joining(maps->backends, slot, &backend->at);
+
         ret[i] = (struct balance_backend){
             .at = backend->at,
             .weight = backend->weight ? backend->weight : 1,
@@ -318,7 +320,7 @@ static void make_backend_map_entries(const struct service_maps *maps, int slot, 
             .keeps = has_bit(keeping_flows, i),
             .is_working = !has_bit(health.failing | fenced | on_trial, i),
             .is_on_trial = has_bit(on_trial & ~fenced, i),
-            .node = is_forwarding_node(context->table, &backend->at.addr) && (is_direct || !has_bit(lost, i)),
+            .node = is_forwarding_node(context->table, &backend->at.addr) && (is_direct || !needs_snat),
             .own = own ? *own : (struct addr){0},
         };
         if (has_vip_held_by_link(context, service)) {

@@ -1,6 +1,7 @@
 """Tests services whose backends are the nodes' own addresses, also on another link than the VIP's."""
 
 import contextlib
+import json
 import socket
 
 import control
@@ -124,3 +125,31 @@ def test_closed_connections_do_not_count_when_their_backend_becomes_the_owner(si
         assert fetch_page(cluster).endswith(b"hello")
     a.vipctl("vip", "move", "web", "--to", "c", "--wait")
     a.vipctl("service", "drain", "web", backend, "--force", "--wait", "--timeout", BELOW_FLOW_EXPIRY)
+
+
+def test_a_backend_that_joins_the_cluster_loses_no_client():
+    with Cluster(2, CALM, founders=1) as cluster:
+        a, b = cluster
+        cluster.start("a")
+        wait_until(lambda: cluster.can_hold("a"))
+        cluster.add_vip(f"{VIP}/16", "--name", "web", "--nodes", "a")
+        with kernel.inside(b.netns, lambda: socket.create_server(("", 80), backlog=socket.SOMAXCONN)) as server:
+            a.vipctl("service", "add", "site", "--allow", "all", "--vip", "web", "--port", "80", "--to", b.ip4, "--wait")
+
+            def does_server_see_client():
+                with kernel.inside(cluster.client, lambda: socket.create_connection((VIP, 80), PATIENCE_S)) as client:
+                    retransmissions = client.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 104)[100:]
+                    assert not any(retransmissions), "a SYN was lost"
+                    client.sendall(b"?")
+                    while True:
+                        connection, (peer, _) = server.accept()
+                        with connection, contextlib.suppress(ConnectionResetError):
+                            if connection.recv(1):  # A check sends nothing.
+                                return peer == client.getsockname()[0]
+
+            assert not does_server_see_client()
+            a.vipctl("node", "add", "b", b.endpoint)
+            b.extra["join"] = json.dumps([a.endpoint])
+            b.write_config()
+            b.start()
+            wait_until(does_server_see_client, "b sees the client's own address", every=0.005)
