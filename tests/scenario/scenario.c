@@ -36,7 +36,6 @@ static const char *WORDS =
     "      | arbiter NAME            the setting, in its stored form\n"
     "      | check NAME [weight] | require VIP CHECK | health NODE CHECK passes|fails|unknown\n"
     "      | vips COUNT NODE         so many, v1 .. from 10.0.1.1 on, on that node: two entries\n"
-    "      | serving                 the change of a VIP's serving state that the core proposed last\n"
     "      | planned                 the moves that the core proposed last\n"
     "      | maintenance begin NODE... [restart] | step NODE STATE | claim | end STATUS | beat | lost | pause | resume [retry|done] | abort\n"
     "                                settling 100 ms, draining 1 s, returning 2 s; by runner 7\n"
@@ -472,19 +471,6 @@ static bool entry_of_roster(char **words, int n)
     return true;
 }
 
-static void entry_serving(void)
-{
-    for (unsigned i = n_pile; i > 0; i--) {
-        struct pile *proposal = &pile[i - 1];
-
-        if (proposal->action.type == ACT_PROPOSE && proposal->command.type == COMMAND_SERVING) {
-            commit(&proposal->command);
-            return;
-        }
-    }
-    fail("no change of a serving state was proposed");
-}
-
 static void entry_conflict(char **words)
 {
     struct conflict_item item = parse_conflict(words + 2);
@@ -721,8 +707,6 @@ static void do_entry(char **words, int n)
         entry_vip(words, n);
     } else if (!strcmp(kind, "vips")) {
         entry_vips((int)number(words[1]), node_slot(words[2]));
-    } else if (!strcmp(kind, "serving")) {
-        entry_serving();
     } else if (!strcmp(kind, "planned")) {
         entry_planned();
     } else if (!strcmp(kind, "move") || !strcmp(kind, "fence")) {
