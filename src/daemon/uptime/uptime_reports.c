@@ -26,6 +26,7 @@ struct uptime_reports
     struct uptime_reports_deps deps;
     bool has_started;
     bool has_file;
+    bool was_voter;
     uint64_t next_poll_ms;
     uint64_t next_store_ms;
     uint64_t n_stored_changes;
@@ -118,36 +119,50 @@ static void update_file(struct uptime_reports *reports, const struct api_view *v
     }
 }
 
+/* Returns whether the log went out. */
+static bool send_log(const struct uptime_reports *reports, const struct table *table, uint64_t to)
+{
+    AUTO_ARENA(arena, LOG_ARENA_BYTES);
+
+    if (table->format < SERVICE_LOG_FORMAT) {
+        return false;
+    }
+    const struct value *args = service_log_encode(&reports->log, table, &arena, daemon_wall_ms());
+    return args == NULL || forward_notify_node(reports->deps.members, to, "uptime.report", args, &arena);
+}
+
+/* The leader replies with its own log, because the sender may be the only survivor of the next fault. */
 void uptime_reports_receive(struct uptime_reports *reports, uint64_t from, const struct value *args)
 {
-    const struct table *table = reports->context->table;
-    int node = table_node_by_id(table, from);
+    const struct context *context = reports->context;
+    int node = table_node_by_id(context->table, from);
 
-    if (reports->has_started && node != SLOT_NONE && table->format >= SERVICE_LOG_FORMAT) {
-        service_log_merge(&reports->log, table, args, daemon_wall_ms());
-        reports->watch.reported_at[node] = daemon_now();
+    if (!reports->has_started || node == SLOT_NONE || context->table->format < SERVICE_LOG_FORMAT) {
+        return;
+    }
+    service_log_merge(&reports->log, context->table, args, daemon_wall_ms());
+    /* Two nodes that both take themselves for the leader must not keep replying. */
+    bool is_repeated = daemon_now() < reports->watch.reported_at[node] + SERVICE_LOG_INTERVAL_MS * MS / 2;
+    reports->watch.reported_at[node] = daemon_now();
+    if (core_is_leader(context->core) && !is_repeated) {
+        (void)send_log(reports, context->table, from); /* A lost connection causes another report. */
     }
 }
 
-/* A leader needs the log when it is new, and when this node has been without a quorum. */
+/* A node reports to a new leader, after a time without a quorum, and when it has become a voter. */
 static void inform_leader(struct uptime_reports *reports, const struct api_view *view)
 {
     const struct context *context = reports->context;
     uint64_t leader = view->local ? 0 : forward_get_connected_leader(context, reports->deps.members);
+    int self = context_own_slot(context);
+    bool is_voter = self != SLOT_NONE && has_bit(context->table->voters, self);
+    bool is_due = leader != reports->informed_leader || (is_voter && !reports->was_voter);
 
-    if (leader != 0 && leader != reports->informed_leader) {
-        AUTO_ARENA(arena, LOG_ARENA_BYTES);
-
-        if (view->table->format < SERVICE_LOG_FORMAT) {
-            return;
-        }
-        const struct value *args = service_log_encode(&reports->log, view->table, &arena, daemon_wall_ms());
-        if (args != NULL &&
-            !forward_notify_leader(context, reports->deps.members, "uptime.report", args, &arena)) {
-            return;
-        }
+    if (leader != 0 && is_due && !send_log(reports, view->table, leader)) {
+        return;
     }
     reports->informed_leader = leader;
+    reports->was_voter = is_voter;
 }
 
 static void record_outages(struct uptime_reports *reports, const struct api_view *view)

@@ -4,6 +4,7 @@ import contextlib
 import json
 import re
 import socket
+import time
 
 import kernel
 import pytest
@@ -207,3 +208,22 @@ def test_a_pause_of_the_last_node_does_not_revive_the_others():
         stays(is_served, False, until=after(4))
         stage.play("stall a 2")
         stays(is_served, False, until=after(1))
+
+
+def test_a_node_that_returns_and_takes_over_does_not_report_its_own_absence():
+    with Pair(profile=CALM) as cluster:
+        a, b = cluster.form()
+        cluster.add_vip(f"{VIP}/16", "--name", "db", "--nodes", "b")
+        wait_until(lambda: all((node.data / "alive").exists() for node in cluster), "the nodes have noted their quorum")
+        stage = DaemonStage(cluster)
+        stage.play("cut_power a")
+        eventually(lambda: has_quorum(b), False)
+        wait_until(lambda: b.vipctl_raw("takeover", "a").returncode == 0, "b has taken over")
+        stage.play("wait 4; boot a")
+        eventually(lambda: {row["role"] for row in b.rows("node", "list")}, {"voter"})
+        eventually(lambda: has_quorum(a))
+        stage.play("wait 1; cut_power b")
+        lost_ms = time.time() * 1000
+        wait_until(lambda: a.vipctl_raw("takeover", "b").returncode == 0, "a has taken over")
+        a.vipctl("vip", "set", "db", "--nodes", "a", "--wait")
+        stays(lambda: [row for row in a.rows("history") if row["kind"] == "outage" and row["from"] < lost_ms - 2000], [], until=after(6))
