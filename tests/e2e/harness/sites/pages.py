@@ -124,7 +124,8 @@ def judge_length(length, outages):
         return None
     if not overlapping and length.seconds <= TOLERANCE_S:
         return None
-    if length.is_upper_bound and all(outage.wall_length_s <= length.seconds for outage in overlapping):
+    within = [outage for outage in overlapping if outage.wall_last > length.wall_first + TOLERANCE_S]
+    if length.is_upper_bound and all(outage.wall_length_s <= length.seconds for outage in within):
         return None
     seen = ", ".join(
         f"{outage.wall_length_s:.1f} s in {outage} (the report begins {length.wall_first - outage.wall_first:+.1f} s from it)"
