@@ -26,6 +26,7 @@ struct uptime_reports
     struct uptime_reports_deps deps;
     bool has_started;
     bool has_file;
+    bool has_unstored_absence; /* Without a file, the next process would count that time as served. */
     bool was_voter;
     uint64_t next_poll_ms;
     uint64_t next_store_ms;
@@ -62,6 +63,7 @@ static void load_log(struct uptime_reports *reports)
     reports->has_file = stat(path, &status) == 0;
     if (!reports->has_file) {
         reports->log.settled_until_ms = alive_ms;
+        reports->has_unstored_absence = alive_ms != 0;
         return;
     }
     if (!S_ISREG(status.st_mode) || (size_t)status.st_size > FILE_BYTES_MAX) {
@@ -105,7 +107,10 @@ static void update_file(struct uptime_reports *reports, const struct api_view *v
     bool is_outdated = log->n_changes != reports->n_stored_changes || !reports->has_file ||
                        (view->local && core_has_any_address(reports->context->core));
 
-    if (!reports->has_file && !is_unsettled) {
+    if (reports->has_unstored_absence) {
+        reports->has_unstored_absence = false;
+        store_log(reports, view->table);
+    } else if (!reports->has_file && !is_unsettled) {
         reports->next_store_ms = 0;
     } else if (!reports->has_file && reports->next_store_ms == 0) {
         reports->next_store_ms =

@@ -227,3 +227,15 @@ def test_a_node_that_returns_and_takes_over_does_not_report_its_own_absence():
         wait_until(lambda: a.vipctl_raw("takeover", "b").returncode == 0, "a has taken over")
         a.vipctl("vip", "set", "db", "--nodes", "a", "--wait")
         stays(lambda: [row for row in a.rows("history") if row["kind"] == "outage" and row["from"] < lost_ms - 2000], [], until=after(6))
+
+
+def test_a_restart_right_after_a_power_cut_does_not_hide_the_outage():
+    with Cluster(1, CALM) as cluster:
+        (a,) = cluster.start().wait_formed()
+        cluster.add_vip(f"{VIP}/16", "--name", "db", "--probe", "no")
+        wait_until(lambda: (a.data / "alive").exists() and not (a.data / "uptime").exists(), "a has noted that all is well")
+        noted = (a.data / "alive").stat().st_mtime
+        DaemonStage(cluster).play("cut_power a; wait 6; boot a")
+        wait_until(lambda: a.has(VIP) and (a.data / "alive").stat().st_mtime != noted, "a serves again")
+        DaemonStage(cluster).play("wait 0.5; restart a")
+        eventually(lambda: len(list_recorded_lengths(a.rows("history"))), 1)
