@@ -55,6 +55,8 @@ NEW_KEEPALIVED_SEEDS_N = 6
 KEEPALIVED_SEEDS = [78007, 78068]
 # Each has a pair in which the stateless VIP's server is killed, and is restarted. In 360, it is behind DNAT, and is once the only server.
 REFUSAL_SEEDS = [109, 360]
+# CI judges the pages of these stories. The first five have only failovers and planned work, and the others a slow unit or a power cut.
+PAGING_SEEDS = [5008, 5009, 5018, 5024, 5036, 5007, 5055, 5022, 5025, 5038]
 HOST_PROGRAMS = ["systemd-nspawn", "nginx", "keepalived"]
 KNOWN = read_known()
 OTHER_SEEDS = sorted(RELEASE_SEEDS | {entry["seed"] for entry in KNOWN.values()} - set(FIXED_SEEDS))
@@ -85,6 +87,13 @@ def test_a_fixed_seed_shows_its_known_violations_and_no_new_one(seed, say):
     missed = [name for name, entry in KNOWN.items() if entry["seed"] == seed and f"  known as {name}:" not in text]
     has_stalled = "  stall: " in text  # A VIP may then have left the node that the story strikes.
     assert not missed or has_stalled, f"if {missed} is fixed, delete it from tests/known-violations.toml\n{text}"
+
+
+@needs_hosts
+@pytest.mark.skipif(not shutil.which("prometheus-alertmanager"), reason="packages are missing: tests/install all")
+@pytest.mark.parametrize("seed", PAGING_SEEDS)
+def test_the_pages_and_lengths_are_those_of_the_client(seed, say):
+    run_story(seed, say, "--paging")
 
 
 @needs_hosts
