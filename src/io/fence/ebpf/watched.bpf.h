@@ -403,13 +403,35 @@ static __always_inline bool watched_handle_refusal(struct __sk_buff *skb, struct
     return port->alert_ns == alert_ns;
 }
 
+/* Returns whether the frame is a segment of an open TCP connection over IPv4. Most frames are, and one load
+ * shows it. */
+static __always_inline bool watched_is_plain_segment(struct __sk_buff *skb)
+{
+    struct __attribute__((aligned(8)))
+    {
+        struct iphdr ip4;
+        __u8 before_flags[13];
+        __u8 flags;
+    } start = {0};
+
+    if (skb->protocol != bpf_htons(ETH_P_IP) ||
+        bpf_skb_load_bytes(skb, ETH_HLEN, &start, sizeof(start)) != 0) {
+        return false;
+    }
+    return start.ip4.ihl * 4 == sizeof(start.ip4) && start.ip4.protocol == IPPROTO_TCP &&
+           !(start.flags & (TCP_SYN | TCP_RST));
+}
+
 /* Returns whether a frame must be dropped, because it is a refusal that is held back. */
 static __always_inline bool watched_filter_frame(struct __sk_buff *skb, enum direction direction)
 {
     const __u32 key = direction == IN ? FENCE_LEASE_AWAITS_INPUT : FENCE_LEASE_AWAITS_OUTPUT;
     volatile __u64 *is_awaited = bpf_map_lookup_elem(&lease, &key);
 
-    if (!is_awaited || !watched_is_in_use() || (skb->gso_size != 0 && !*is_awaited)) {
+    if (!is_awaited || !watched_is_in_use()) {
+        return false;
+    }
+    if (!*is_awaited && (skb->gso_size != 0 || watched_is_plain_segment(skb))) {
         return false;
     }
     struct watched_work work = {0};
