@@ -25,6 +25,19 @@ PROBE_TIMEOUT_S = 0.5  # A client repeats its SYN only after this time.
 EXCLUSIVE, STATELESS, KEPT, DIRECT = "Exclusive VIP", "Stateless VIP", "Kept connection", "Service in mode `direct`"
 WATCHED, LAST_RELEASE = "Watched stateless VIP", "The same VIP in the last release"
 
+EXCLUSIVE_BEFORE = "Exclusive VIP in the last release"
+CONNECT, CONNECT_BEFORE = "Exclusive VIP, new connection", "The same connection in the last release"
+
+
+def count_new_connection(cluster, vip, rounds):
+    """Returns the instructions of all hosts for one connection. It takes the mean, because the server may close its end during
+    this connection or during the next one."""
+    counts = []
+    for _ in range(rounds):
+        with run_traffic(cluster.client, "cost", vip.split("/")[0], services.PORT, "connect", N_REQUESTS) as client:
+            counts.append(json.loads(client.stdout.readline())["mean_ns"])
+    return median(counts)
+
 
 def count_instructions(cluster, vip, rounds, move=lambda: None):
     """Returns the instructions of all hosts for one request, or None if the connections do not survive `move`."""
@@ -87,7 +100,7 @@ def count_in_this_version(rounds):
     """Node b forwards to the server for the kept connection and for the service."""
     with open_cluster() as (cluster, vip):
         a, b, _ = cluster
-        counts = {EXCLUSIVE: count_instructions(cluster, vip, rounds)}
+        counts = {EXCLUSIVE: count_instructions(cluster, vip, rounds), CONNECT: count_new_connection(cluster, vip, rounds)}
 
         a.vipctl("vip", "set", "web", "--stateless", "yes", "--wait")
         counts[STATELESS] = count_instructions(cluster, vip, rounds)
@@ -113,9 +126,10 @@ def count_in_this_version(rounds):
 
 def count_in_last_release(rounds):
     with open_cluster() as (cluster, vip):
+        counts = {EXCLUSIVE_BEFORE: count_instructions(cluster, vip, rounds), CONNECT_BEFORE: count_new_connection(cluster, vip, rounds)}
         cluster["a"].vipctl("vip", "set", "web", "--stateless", "yes", "--wait")
         require_rare_check(cluster, vip)
-        return count_instructions(cluster, vip, rounds)
+        return counts | {LAST_RELEASE: count_instructions(cluster, vip, rounds)}
 
 
 def measure_inside_guest(rounds):
@@ -123,8 +137,9 @@ def measure_inside_guest(rounds):
     counts = count_in_this_version(rounds)
     os.symlink(clusters.BIN / "tests", f"{guest.EARLIER_BUILD}/tests")
     command = [sys.executable, __file__, str(rounds), "--last-release"]
-    counts[LAST_RELEASE] = json.loads(subprocess.check_output(command, env=os.environ | {"VIPD_BIN": guest.EARLIER_BUILD}))
-    return [{"way": way, "instructions": counts[way]} for way in (EXCLUSIVE, STATELESS, WATCHED, LAST_RELEASE, KEPT, DIRECT)]
+    counts |= json.loads(subprocess.check_output(command, env=os.environ | {"VIPD_BIN": guest.EARLIER_BUILD}))
+    ways = (EXCLUSIVE, EXCLUSIVE_BEFORE, CONNECT, CONNECT_BEFORE, STATELESS, WATCHED, LAST_RELEASE, KEPT, DIRECT)
+    return [{"way": way, "instructions": counts[way]} for way in ways]
 
 
 def measure(earlier, rounds):

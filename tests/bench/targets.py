@@ -36,6 +36,8 @@ def compare_survivors(rows):
 def compare_kept_costs(rows):
     counts = {row["way"]: row["instructions"] or math.inf for row in rows}
     return [
+        ("Instructions per request: exclusive VIP, to the last release", counts[kept.EXCLUSIVE] / counts[kept.EXCLUSIVE_BEFORE], 1.01),
+        ("Instructions per new connection, to the last release", counts[kept.CONNECT] / counts[kept.CONNECT_BEFORE], 1.1),
         ("Instructions per request: stateless VIP, to exclusive VIP", counts[kept.STATELESS] / counts[kept.EXCLUSIVE], 1.02),
         ("Instructions per request: watched VIP, to stateless VIP", counts[kept.WATCHED] / counts[kept.STATELESS], 1.01),
         ("Instructions per request: watched VIP, to the last release", counts[kept.WATCHED] / counts[kept.LAST_RELEASE], 1.01),
