@@ -2,6 +2,7 @@
 
 import textwrap
 
+import idle
 import plot
 import tables
 import targets
@@ -300,7 +301,7 @@ def services_table(rows):
     return columns, [[r["what"], *[r["values"].get(method) for method in methods]] for r in main_rows]
 
 
-TABLES = {"outage": outage_table, "growth": growth_table, "split-brain": split_brain_table,
+TABLES = {"idle": idle.make_table, "outage": outage_table, "growth": growth_table, "split-brain": split_brain_table,
           "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
           "ipvs": services_table, "troubles": troubles_table, "pair": pair_table, "connections": connections_table, "kept": kept_table,

@@ -2,6 +2,7 @@
 
 import math
 
+import idle
 import instructions
 import kept
 import kubernetes
@@ -107,7 +108,7 @@ def compare_with_last_release(rows):
     ]
 
 
-COMPARISONS = {"kubernetes": kubernetes.compare, "stateless": stateless.compare,
+COMPARISONS = {"idle": idle.compare, "kubernetes": kubernetes.compare, "stateless": stateless.compare,
                "outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
                "growth": compare_sizes, "ipvs": compare_instructions, "connections": compare_survivors,
                "bgp": compare_routed_outages, "routes": compare_route_changes,
