@@ -246,7 +246,7 @@ static void fill_common_event_fields(struct dispatcher *dispatcher, struct event
 {
     const struct modules *modules = dispatcher->modules;
     const struct consensus *consensus = raft_node_consensus(modules->raft);
-    uint32_t interval_ms = dispatcher->context->table->timing.interval_ms;
+    uint32_t interval_ms = core_get_interval_ms(dispatcher->core);
 
     clock_look(&dispatcher->clock, daemon_now(), &event->slew);
     event->now = daemon_now();

@@ -214,6 +214,8 @@ void core_forwards(struct core *core, bool forwards);
 uint64_t core_get_silence_ms(const struct core *core, int node, time_ns now);
 /* Returns whether the heartbeats of all owners arrive, and show a lease and no starting units. */
 bool core_are_owners_steady(const struct core *core, time_ns now);
+/* Returns the present time between two of this node's heartbeats, or 0 while the table is empty. */
+uint32_t core_get_interval_ms(const struct core *core);
 /* Returns how long an ordinary failover may take, from the last heartbeat. */
 uint32_t core_get_failover_ms(const struct core *core);
 /* Estimates for how long an unreachable VIP has been so. Only the leader knows that, and others get 0. */

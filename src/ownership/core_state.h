@@ -413,6 +413,8 @@ struct core
         uint64_t index;     /* of the last change that this run knows of */
         time_ns lenient_by; /* who has yet to learn of it is promised as long as before, until then */
         time_ns brisk_by;   /* heartbeats keep the shorter interval until then */
+        bool may_relax;     /* as timing_allows_relaxed_heartbeats() */
+        time_ns relax_changed_at;
     } pace;
 
     struct /* delay.c */

@@ -272,6 +272,26 @@ bool timing_needs_patient_lease(const struct table *table, int node)
     return has_exclusive_vips && (!is_owner || __builtin_popcountll(table->voters) < 3);
 }
 
+bool timing_allows_relaxed_heartbeats(const struct table *table)
+{
+    bool has_vips = false;
+
+    if (table->format < RELAXED_HEARTBEATS_FORMAT || !timing_is_auto(&table->settings) ||
+        table->settings.min_lease != MIN_LEASE_PATIENT || !timing_equal(&table->timing, &STEPS[STEP_FAST])) {
+        return false;
+    }
+    if (table->timing_change.open || get_slowest_promise_ms(table) < STEPS[STEP_DEFAULT].promise_ms) {
+        return false;
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (vip->settings.stateless) {
+            return false;
+        }
+        has_vips |= vip->settings.enabled;
+    }
+    return has_vips;
+}
+
 /* Returns the timeout whose promise is that of `timing.slowest`. */
 static uint32_t get_longest_timeout_ms(const struct table *table)
 {

@@ -360,6 +360,9 @@ void api_put_timing(const struct api_call *call, struct value *result)
     FOR_ALL(attribute, TIMING_ATTRIBUTES) {
         api_put_attribute(call, timing, attribute, &table->timing);
     }
+    if (core_get_interval_ms(call->core) > table->timing.interval_ms) {
+        value_put_uint(call->arena, timing, "relaxed_interval_ms", core_get_interval_ms(call->core));
+    }
     value_fill(call->arena, result, "timing %p", timing);
     if (table->timing_change.open && !table->timing_change.is_for_restart) {
         put_timing_change(call, result);

@@ -149,7 +149,7 @@ static void print_timing(struct cli *cli, const struct vipd_value *status)
     }
     say(cli, "Timing: %s, heartbeat every %ju ms",
         get_text_or(timing, "mode", get_text_or(timing, "profile", "custom")),
-        get_uint(timing, "interval_ms"));
+        MAX(get_uint(timing, "interval_ms"), get_uint(timing, "relaxed_interval_ms")));
     if (failover_ms != 0) {
         say(cli, ", %sfailover in about %ju ms", has_both_kinds ? "slowest " : "", failover_ms);
     }

@@ -360,7 +360,7 @@ static void ask(void *data)
 
 void members_heartbeat_sent(struct members *members, uint64_t id, bool rests)
 {
-    uint64_t now = daemon_now_ms(), least = SILENT_INTERVALS * (rests ? REST_INTERVALS : 1u) * members->context->table->timing.interval_ms;
+    uint64_t now = daemon_now_ms(), least = SILENT_INTERVALS * (rests ? REST_INTERVALS : 1u) * core_get_interval_ms(members->context->core);
     uint64_t silent = peers_silent_ms(members->peers, id);
     if (silent < least || silent > GIVEN_UP_MS || now - members->asked_ms < silent / SELDOM || job_is_pending(&members->resolve.job)) {
         return;

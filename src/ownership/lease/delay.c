@@ -152,7 +152,8 @@ void delay_record_heartbeat(struct core *core, int node, const struct heartbeat 
     if ((h->last.run != heartbeat->run || heartbeat->restarts) && in_set(core->table->voters, node)) {
         core->delays.measured_from = now;
     }
-    if (!is_consecutive || !was_listening || now < core->pace.brisk_by || now - previous_at <= interval) {
+    if (!is_consecutive || !was_listening || pace_may_intervals_differ(core, now) ||
+        now - previous_at <= interval) {
         return;
     }
     time_ns silence = now - previous_at - interval;

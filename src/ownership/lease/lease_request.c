@@ -144,7 +144,7 @@ static uint32_t get_least_timeout_ms(const struct core *core)
 static uint32_t get_timeout_for_delay_ms(const struct core *core, uint32_t delay_ms)
 {
     const struct timing *base = &core->table->timing;
-    uint32_t gap_ms = MIN(delay_ms, TIMING_MAX_MS) + base->interval_ms;
+    uint32_t gap_ms = MIN(delay_ms, TIMING_MAX_MS) + MAX(base->interval_ms, core_get_interval_ms(core));
     uint32_t tight_ms = gap_ms + base->interval_ms / 2;
 
     /* A needless move costs this node's clients little, so a smaller reserve suffices for a short lease. */

@@ -16,6 +16,10 @@
 
 #include "ownership/lease/lease_private.h"
 
+#define RELAXED_INTERVALS 3
+/* By this time, the voters have the node's request for a lease that allows relaxed heartbeats. */
+#define RELAX_AFTER_NS (2000 * MS)
+
 static const struct timing_change *get_timing_change(const struct core *core)
 {
     return &core->table->timing_change;
@@ -34,10 +38,25 @@ time_ns core_suspect(const struct core *core)
  * shorter of the old and the new interval. */
 time_ns core_interval(const struct core *core)
 {
+    if (core->pace.may_relax && core->request.is_patient &&
+        core->last_now >= core->pace.relax_changed_at + RELAX_AFTER_NS) {
+        return RELAXED_INTERVALS * core->table->timing.interval_ms * MS;
+    }
     bool keeps_short_interval = core->last_now < core->pace.brisk_by && get_timing_change(core)->open;
     return (keeps_short_interval ? get_timing_change(core)->lenient.interval_ms
                                  : core->table->timing.interval_ms) *
            MS;
+}
+
+uint32_t core_get_interval_ms(const struct core *core)
+{
+    return (uint32_t)(core_interval(core) / MS);
+}
+
+bool pace_may_intervals_differ(const struct core *core, time_ns now)
+{
+    return now < core->pace.brisk_by ||
+           (core->pace.relax_changed_at != 0 && now < core->pace.relax_changed_at + 2 * RELAX_AFTER_NS);
 }
 
 /*
@@ -192,6 +211,12 @@ time_ns pace_get_release_timeout(const struct core *core, int node, time_ns now)
 void pace_table_changed(struct core *core, time_ns now)
 {
     const struct timing_change *change = get_timing_change(core);
+    bool may_relax = timing_allows_relaxed_heartbeats(core->table);
+
+    if (may_relax != core->pace.may_relax) {
+        core->pace.may_relax = may_relax;
+        core->pace.relax_changed_at = now;
+    }
     if (change->index != core->pace.index) {
         core->pace.index = change->index;
         core->pace.lenient_by = core->caught_up ? now + change->lenient.promise_ms * MS : 0;

@@ -100,7 +100,8 @@ static bool is_peer_silent(const struct core *core, int peer, time_ns now, struc
     /* The takeover must finish before this node's lease ends, so the wait for an ack is only 2.75 heartbeat
      * intervals. By then this node has repeated its heartbeat twice. Most of a longer lease is for the
      * other node's stalls. */
-    time_ns wait = 11 * core_interval(core) / 4 + pace_get_extra_time(core, core->slot) * 3 / 4;
+    time_ns wait =
+        11 * core->table->timing.interval_ms * MS / 4 + pace_get_extra_time(core, core->slot) * 3 / 4;
     return is_due_or_set_timer(get_last_ack_time(core, peer) + wait, now, actions);
 }
 
