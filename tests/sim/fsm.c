@@ -403,7 +403,7 @@ void fsm_found(struct sim_node *node)
     command.found.settings.drain_timeout_ms = world.stateless ? 30000 : 0; /* It allows the early failover of two nodes. */
     if (world.automatic) {
         command.found.settings.range = timing_range_default();
-        bool is_patient = world.clients || (world.stalls && stalls_are_patient());
+        bool is_patient = world.is_patient || world.clients || (world.stalls && stalls_are_patient());
         command.found.settings.min_lease = is_patient ? MIN_LEASE_PATIENT : MIN_LEASE_AUTO;
     }
     if (world.clients) {

@@ -36,6 +36,7 @@ static const char *USAGE =
     "  --survival         lasting faults, then the loss of a node that the leader says is survived\n"
     "  --voters           the voters change, and no node without a fault may lose its lease\n"
     "  --auto             the timing is auto, so each node requests its lease; goes with the other modes\n"
+    "  --patient          as --auto, with min-lease=patient\n"
     "  --stalls           hosts stall regularly for --seconds; only a host's first stall may cost its lease\n"
     "  --restarts         nodes announce restarts all the while, and get longer leases\n"
     "  --pair             two nodes with an arbiter, which take over from each other\n"
@@ -326,6 +327,7 @@ int main(int argc, char **argv)
         {"survival", no_argument, NULL, 'V'},      {"restarts", no_argument, NULL, 'U'},
         {"pair", no_argument, NULL, 'p'},          {"long-leases", no_argument, NULL, 'G'},
         {"takeovers", no_argument, NULL, 'O'},     {"stateless", no_argument, NULL, 'Z'},
+        {"patient", no_argument, NULL, '~'},
         {"auto", no_argument, NULL, 'a'},          {"stalls", no_argument, NULL, 'T'},
         {"voters", no_argument, NULL, 'v'},        {"kinds", no_argument, NULL, 'K'},
         {"clients", no_argument, NULL, 'C'},       {"arp-limit", no_argument, NULL, 'I'},
@@ -441,6 +443,9 @@ int main(int argc, char **argv)
             break;
         case 'R':
             options.reach = true;
+            break;
+        case '~':
+            options.is_patient = options.automatic = true;
             break;
         case 'A':
             options.answers = true;

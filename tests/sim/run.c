@@ -325,6 +325,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.stalls = options->stalls;
     world.voters = options->voters || is_any_rule_broken(SIM_RULE_L5_ACKS, SIM_RULE_L5_THIRD);
     world.clients = options->clients.is_on;
+    world.is_patient = options->is_patient;
     world.automatic = options->automatic || world.stalls || is_any_rule_broken(SIM_RULE_V2_CEILING, SIM_RULE_L7_CEILING);
     world.scripted = world.slow_disks || world.survival || world.stalls || world.voters || world.clients;
     world.script_done = false;

@@ -473,6 +473,7 @@ struct world
     int n; /* hosts */
     int n_addresses; /* ADDRS, except with --clients */
     bool roster; /* members and voters change */
+    bool is_patient; /* It begins with `min-lease: patient`. */
     bool automatic; /* the cluster begins with `timing: auto` */
     bool stalls;    /* hosts stall regularly (stalls.c) */
     bool pace;   /* the timing changes */
@@ -930,7 +931,7 @@ struct options
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
     bool maintenance, reach, answers, slow_kernel, slow_disks, survival, voters, restarts, pair, long_leases, takeovers, stateless, kinds;
-    bool automatic, stalls;
+    bool automatic, is_patient, stalls;
     struct clients_options clients;
     bool faulty; /* one member tells wrong things */
     bool no_calm; /* a seed ends with its faults */

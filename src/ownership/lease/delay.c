@@ -142,7 +142,7 @@ void delay_record_heartbeat(struct core *core, int node, const struct heartbeat 
     struct hearing *h = &core->hearing[node];
     time_ns now = core->last_now;
     time_ns previous_at = h->heard;
-    time_ns interval = core_interval(core) * (h->last.rests ? REST_INTERVALS : 1);
+    time_ns interval = pace_get_longest_interval(core) * (h->last.rests ? REST_INTERVALS : 1);
 
     bool is_consecutive =
         previous_at != 0 && h->last.run == heartbeat->run && heartbeat->seq == h->last.seq + 1;

@@ -76,6 +76,8 @@ time_ns pace_get_extra_time(const struct core *core, int node);
 /* Returns whether that timeout is shorter than the timing's. */
 bool pace_has_short_lease(const struct core *core, int node);
 void pace_table_changed(struct core *core, time_ns now);
+/* Returns the interval that another node may use, even if this node does not. */
+time_ns pace_get_longest_interval(const struct core *core);
 /* Returns whether the interval has just changed, so that a longer gap between heartbeats is no delay. */
 bool pace_may_intervals_differ(const struct core *core, time_ns now);
 

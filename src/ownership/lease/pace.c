@@ -38,7 +38,7 @@ time_ns core_suspect(const struct core *core)
  * shorter of the old and the new interval. */
 time_ns core_interval(const struct core *core)
 {
-    if (core->pace.may_relax && core->request.is_patient &&
+    if (core->pace.may_relax && core->request.is_patient && core->last_now < core->lease.end &&
         core->last_now >= core->pace.relax_changed_at + RELAX_AFTER_NS) {
         return RELAXED_INTERVALS * core->table->timing.interval_ms * MS;
     }
@@ -46,6 +46,12 @@ time_ns core_interval(const struct core *core)
     return (keeps_short_interval ? get_timing_change(core)->lenient.interval_ms
                                  : core->table->timing.interval_ms) *
            MS;
+}
+
+time_ns pace_get_longest_interval(const struct core *core)
+{
+    return core->pace.may_relax ? RELAXED_INTERVALS * core->table->timing.interval_ms * MS
+                                : core_interval(core);
 }
 
 uint32_t core_get_interval_ms(const struct core *core)

@@ -48,7 +48,8 @@ bool core_peer_misses_majority(const struct core *core, int node)
  */
 time_ns core_get_no_acks_deadline(const struct core *core, int node)
 {
-    return core->hearing[node].unserved ? core->hearing[node].unserved + core_interval(core) : NEVER;
+    return core->hearing[node].unserved ? core->hearing[node].unserved + core->table->timing.interval_ms * MS
+                                        : NEVER;
 }
 
 /*
@@ -64,7 +65,7 @@ time_ns core_get_give_up_deadline(const struct core *core, int node)
     if (!returned || at == NEVER) {
         return NEVER;
     }
-    returned += core_interval(core) / 4;
+    returned += core->table->timing.interval_ms * MS / 4;
     return MAX(returned, at);
 }
 

@@ -1,0 +1,17 @@
+"""Tests that heartbeats are rare while no VIP needs frequent ones (docs/design/auto-timing.md)."""
+
+from cluster import Cluster
+from waits import eventually
+
+
+def test_heartbeats_are_relaxed_only_while_all_vips_are_exclusive():
+    with Cluster(3, "auto") as cluster:
+        a = cluster.start().wait_formed()["a"]
+
+        def read_interval_ms():
+            return a.vipctl("status")["timing"].get("relaxed_interval_ms")
+
+        cluster.add_vip(cluster.vip4(0))
+        eventually(read_interval_ms, 60)
+        cluster.add_vip(cluster.vip4(1), "--stateless", "yes")
+        eventually(read_interval_ms, None)
