@@ -177,7 +177,8 @@ def test_a_backend_that_was_replaced_is_checked_before_it_is_used(running_cluste
         wait_until(lambda: get_backend_states(node) == ["up", "up"], "both are up")
         node.vipctl("service", "drain", "shop", "10.77.0.201", "--wait")
         old.kill()
-        old.wait()
+        listeners = ["ip", "netns", "exec", running_cluster.client, "ss", "-Hlnt", "src", "10.77.0.201:81"]
+        wait_until(lambda: not subprocess.check_output(listeners), "the server's children have closed its socket too")
         node.vipctl(*undrain)
         assert [subprocess.run(ask, check=False).returncode for _ in range(12)] == [0] * 12
         assert "does not pass its check" in run_expecting_error(node, TIMED_OUT, *undrain, "--wait", "--timeout", "3s")
