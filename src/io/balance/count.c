@@ -216,8 +216,14 @@ static void delete_flow(const struct balance *balance, const struct tuple *key, 
 static void test_route_to_client(const struct flow_tally *tally, const struct tuple *key,
                                  const struct flow_value *flow, struct counted_backend *backend)
 {
-    if (flow->kind != FLOW_DNAT || flow->answer_flags & FLOW_ROUTED_BACK ||
-        backend->n_route_probes == ROUTE_PROBES_MAX) {
+    if (flow->kind != FLOW_DNAT || flow->answer_flags & FLOW_ROUTED_BACK) {
+        return;
+    }
+    /* The backend's replies may bypass this host, so unanswered datagrams do not show that it hangs. */
+    if (key->protocol == IPPROTO_UDP && flow->answer_flags & FLOW_ROUTE_PROBED) {
+        backend->count->silence.n_requests = 0;
+    }
+    if (backend->n_route_probes == ROUTE_PROBES_MAX) {
         return;
     }
     backend->n_route_probes++;

@@ -6,10 +6,11 @@ import contextlib
 import functools
 import os
 
+import kernel
 import pytest
-from cluster import PATIENCE_S
-from drawn_networks import UPLINK, Network, Plan
-from echo_traffic import ROUNDS, Traffic, list_probes
+from cluster import PATIENCE_S, wait_until
+from drawn_networks import PORT, UPLINK, VIP, Network, Plan
+from echo_traffic import RESEND_S, ROUNDS, Probe, Traffic, list_probes, open_socket
 from seeds import RUN_SEED
 
 KERNEL_PATIENCE_S = 3  # What the kernel has not delivered by then is not required of the service.
@@ -67,3 +68,19 @@ def test_a_service_delivers_what_the_kernel_delivers(name):
 @pytest.mark.parametrize("seed", NEW_SEEDS)
 def test_a_service_delivers_what_the_kernel_delivers_in_a_drawn_network(seed):
     compare_with_kernel(Plan.draw(seed))
+
+
+def test_the_flows_of_a_backends_neighbour_do_not_make_it_look_hung():
+    """The backends reply to the neighbour directly until the service has noticed that. Meanwhile one of them answers another client."""
+    with Network(PLANS["inner-router"]) as network, Traffic(network) as service:
+        network.forward_by_service()
+        probes = [Probe("neighbour", 4, "udp", 100, True)] * 6
+        service.begin_round(probes)
+        other = next(netns for name, netns in network.clients.items() if name != "neighbour")
+        with kernel.inside(other, lambda: open_socket(4, "udp", True)) as steady:
+
+            def are_all_delivered():
+                steady.sendto(b"?", (VIP[4], PORT))
+                return not service.wait_for(probes, RESEND_S)
+
+            wait_until(are_all_delivered, "every flow of the neighbour is delivered")
