@@ -12,6 +12,7 @@ from cluster import PATIENCE_S, wait_until
 from drawn_networks import PORT, UPLINK, VIP, Network, Plan
 from echo_traffic import RESEND_S, ROUNDS, Probe, Traffic, list_probes, open_socket
 from seeds import RUN_SEED
+from stories import DaemonStage
 
 KERNEL_PATIENCE_S = 3  # What the kernel has not delivered by then is not required of the service.
 SERVICE_PATIENCE_S = int(os.environ.get("ROUTER_PATIENCE", PATIENCE_S))
@@ -83,4 +84,7 @@ def test_the_flows_of_a_backends_neighbour_do_not_make_it_look_hung():
                 steady.sendto(b"?", (VIP[4], PORT))
                 return not service.wait_for(probes, RESEND_S)
 
+            steady.sendto(b"?", (VIP[4], PORT))
+            service.wait_for(probes, RESEND_S)
+            DaemonStage(network).play("stall a 2")  # The daemon then judges the backends before it has probed their routes twice.
             wait_until(are_all_delivered, "every flow of the neighbour is delivered")
