@@ -61,6 +61,12 @@ HOME_PRIORITY, OTHER_PRIORITY = 150, 100
 NFTABLES_DROP_IN = """[Service]
 ExecStartPre=+/bin/sh -c 'grep -q ^fence: /etc/vipd/vipd.yaml || echo "fence: nftables" >>/etc/vipd/vipd.yaml'
 """
+# On a real host, the unit's LimitRTPRIO gives the daemon real-time priority. That setting has no effect where root lacks
+# CAP_SYS_RESOURCE, and the daemon would then compete for the processors with all other tests.
+REALTIME_DROP_IN = """[Service]
+AmbientCapabilities=CAP_SYS_NICE
+CapabilityBoundingSet=CAP_SYS_NICE
+"""
 CONFIG, MISSPELT_KEY = "/etc/vipd/vipd.yaml", "notify: {form: vipd@example.com}\n"
 FAILING_DROP_IN = "/etc/systemd/system/vipd.service.d/failing.conf"
 
@@ -91,6 +97,7 @@ class Host(SystemdHost):
         for name in ("vipd.yaml", "cluster.key"):
             self.path(f"/etc/vipd/{name}").unlink()
         self.path("/var/log/journal").mkdir(parents=True, exist_ok=True)
+        self.write("/etc/systemd/system/vipd.service.d/realtime.conf", REALTIME_DROP_IN)
         if plan.fence == "nftables" and self.name != WITNESS:
             self.write("/etc/systemd/system/vipd.service.d/fence.conf", NFTABLES_DROP_IN)
         for vip in self.vips:
