@@ -48,12 +48,13 @@ foreach(mode maintenance slow-kernel slow-disks "restarts;--faults;100" survival
   set_tests_properties(sim_sample_${name} PROPERTIES LABELS sample)
 endforeach()
 
-# 520 seeds, in parts that keep several processors busy. The longest tests start first (COST).
+# 520 seeds, in parts that keep several processors busy. The longest tests start first (COST). Only a release runs those with that label.
 foreach(first RANGE 1 391 130)
   math(EXPR last "${first} + 129")
   add_test(NAME sim_seeds_${first} COMMAND sim --seeds ${first}..${last})
   set_tests_properties(sim_seeds_${first} PROPERTIES COST 100 LABELS long)
 endforeach()
+set_property(TEST sim_seeds_131 sim_seeds_261 sim_seeds_391 APPEND PROPERTY LABELS release)
 add_test(NAME sim_maintenance COMMAND sim --maintenance --seeds 1..60)
 set_tests_properties(sim_maintenance PROPERTIES COST 50)
 # The kernel keeps additions waiting, and the node goes on meanwhile.
@@ -173,8 +174,10 @@ foreach(modes "slow-disks;survival" "stalls;maintenance" "faulty;slow-kernel" "l
   set_tests_properties(sim_refuses_${second} PROPERTIES PASS_REGULAR_EXPRESSION "cannot be combined with --${second}, because")
 endforeach()
 # Four hours in which every fifth packet is lost, and nobody dies: nobody is fenced.
-add_test(NAME sim_loss COMMAND sim --loss 20 --seconds 600 --seeds 1..28)
-set_tests_properties(sim_loss PROPERTIES COST 40)
+add_test(NAME sim_loss COMMAND sim --loss 20 --seconds 600 --seeds 1..7)
+add_test(NAME sim_loss_more COMMAND sim --loss 20 --seconds 600 --seeds 8..28)
+set_tests_properties(sim_loss sim_loss_more PROPERTIES COST 40)
+set_property(TEST sim_loss_more PROPERTY LABELS long release)
 # A seed replays byte for byte, in one process and in two; one that fails prints its schedule, shortened.
 add_test(NAME sim_twice COMMAND sim --twice 7)
 add_test(NAME sim_replay COMMAND sh -c
