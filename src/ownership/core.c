@@ -158,6 +158,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     roll_call_table_changed(core);
     tenure_handle_table_change(core, now);
     link_decision_table_changed(core);
+    pace_update_relaxing(core, now);
     dry_run_table_changed(core);
     health_table_changed(core);
     stages_table_changed(core, now);

@@ -413,8 +413,9 @@ struct core
         uint64_t index;     /* of the last change that this run knows of */
         time_ns lenient_by; /* who has yet to learn of it is promised as long as before, until then */
         time_ns brisk_by;   /* heartbeats keep the shorter interval until then */
-        bool may_relax;     /* as timing_allows_relaxed_heartbeats() */
+        bool may_relax;     /* No VIP's failover waits for a lease that is shorter than half a second. */
         time_ns relax_changed_at;
+        time_ns relax_at; /* This node's heartbeats stay brisk until then. */
     } pace;
 
     struct /* delay.c */
@@ -577,7 +578,15 @@ struct core
         uint64_t passing, failing;            /* the checks that it rests on */
         time_ns survey_at;                    /* the earliest time for its next update */
         time_ns fitness_changed_at;
+        time_ns repeated_at[NODES_MAX]; /* when each node last repeated its latest heartbeat */
     } link_reports;
+
+    struct /* stateless/link_repeats.c */
+    {
+        uint64_t successors; /* the nodes that get the repeats */
+        bool are_successors_known;
+        time_ns next_at; /* when the next repeat is due, or 0 */
+    } link_repeats;
 
     struct /* stateless/link_requests.c */
     {

@@ -105,6 +105,7 @@ struct stateless_report
     bool is_complete;          /* The node knows its table. Otherwise the report is empty. */
     bool is_unrecorded;        /* Its table lacks the present state of its interfaces or required checks. */
     bool is_drained;           /* by its own table */
+    bool is_relaxed;           /* The receiver gets the next heartbeat only after the relaxed interval. */
     /* Only vipd 0.9 reads these two. Without them, it would request a short lease during an upgrade. */
     uint64_t covered_owners; /* the owners from which the node could take over early */
     bool is_covered;         /* Each of its stateless VIPs has a successor that could take over early. */

@@ -43,7 +43,7 @@
 #define LOST_GATEWAY_FORMAT 10 /* A node does not report that its gateways have stopped replying. */
 #define PACED_PROBES_FORMAT 10 /* A leader does not allow for probes that wait for the ARP budget. */
 #define PROGRAM_DIGESTS_FORMAT 10 /* A node reports only the names of its programs. */
-#define RELAXED_HEARTBEATS_FORMAT 10 /* Heartbeats keep their interval in a cluster with only exclusive VIPs. */
+#define RELAXED_HEARTBEATS_FORMAT 10 /* Heartbeats are always brisk, and are never repeated. */
 #define REPEATED_DRAIN_FORMAT 10 /* The drain of a drained node does not repeat the moves that have failed. */
 #define RESULT_LIMITS_FORMAT 10 /* The limits of checks and tracked interfaces count what a change removes. */
 #define RETIRED_SETTINGS_FORMAT 10 /* The retired settings and the state of long leases are stored. */

@@ -274,22 +274,11 @@ bool timing_needs_patient_lease(const struct table *table, int node)
 
 bool timing_allows_relaxed_heartbeats(const struct table *table)
 {
-    bool has_vips = false;
-
     if (table->format < RELAXED_HEARTBEATS_FORMAT || !timing_is_auto(&table->settings) ||
         table->settings.min_lease != MIN_LEASE_PATIENT || !timing_equal(&table->timing, &STEPS[STEP_FAST])) {
         return false;
     }
-    if (table->timing_change.open || get_slowest_promise_ms(table) < STEPS[STEP_DEFAULT].promise_ms) {
-        return false;
-    }
-    FOR_VIPS(slot, vip, table) {
-        if (vip->settings.stateless) {
-            return false;
-        }
-        has_vips |= vip->settings.enabled;
-    }
-    return has_vips;
+    return !table->timing_change.open && get_slowest_promise_ms(table) >= STEPS[STEP_DEFAULT].promise_ms;
 }
 
 /* Returns the timeout whose promise is that of `timing.slowest`. */

@@ -84,8 +84,8 @@ uint32_t timing_get_shortest_timeout_ms(const struct table *table);
  * scan all VIPs. */
 bool timing_needs_patient_lease(const struct table *table, int node);
 
-/* Returns whether all nodes have half a second because all VIPs are exclusive, so that no node needs
- * frequent heartbeats. The call may scan all VIPs. */
+/* Returns whether the settings let all nodes have a lease of half a second, and send heartbeats less often.
+ */
 bool timing_allows_relaxed_heartbeats(const struct table *table);
 
 /* Returns the heartbeat timeout that is granted for a request. A request of 0 stands for none. */

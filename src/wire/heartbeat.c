@@ -64,7 +64,8 @@ static FIELDS(STATELESS_REPORT,
     BYTES(stateless_report, unfit.bytes, unfit.n_bytes),
     UINT(stateless_report, covered_owners, .until = 9),
     UINT(stateless_report, answering_owners),
-    UINT_UPTO(stateless_report, page, (VIPS_MAX - 1) / SLOT_SET_SLOTS, .since = BEACON_FORMAT));
+    UINT_UPTO(stateless_report, page, (VIPS_MAX - 1) / SLOT_SET_SLOTS, .since = BEACON_FORMAT),
+    BOOL(stateless_report, is_relaxed, .since = RELAXED_HEARTBEATS_FORMAT));
 
 static const struct field HEARTBEAT[] = {
     UINT(heartbeat, from),

@@ -25,6 +25,7 @@ void beat_receive(struct core *core, const struct heartbeat *heartbeat, time_ns 
     }
     const struct hearing *h = &core->hearing[node];
     if (RULE(V1_SEQ) && h->heard && heartbeat->run == h->last.run && heartbeat->seq <= h->last.seq) {
+        link_reports_record_repeat(core, node, heartbeat, now);
         return; /* V1: only a newer seq of the run counts */
     }
     link_reports_record_heartbeat(core, node, heartbeat);

@@ -30,6 +30,7 @@ void second_holders_record_end(struct core *core, unsigned vip, time_ns now)
 static bool may_have_been_replaced(const struct core *core, time_ns now)
 {
     time_ns heard = 0;
+    bool is_relaxed = false;
 
     if (!in_set(core->link.early_owners, core->slot)) {
         return false;
@@ -37,9 +38,11 @@ static bool may_have_been_replaced(const struct core *core, time_ns now)
     FOR_BITS(voter, core->table->voters & core->link.servers) {
         if (voter != core->slot && core->table->nodes[voter].status == NODE_ADMITTED) {
             heard = MAX(heard, core->voted ? core->hearing[voter].heard : core->replies.replied_at[voter]);
+            is_relaxed |= core->hearing[core->voted ? voter : core->slot].last.stateless.is_relaxed;
         }
     }
-    return heard != 0 && now > heard + link_reports_get_patience(core) && now < heard + ABSENCE_MAX_NS;
+    return heard != 0 && now > heard + link_reports_get_patience(core, is_relaxed) &&
+           now < heard + ABSENCE_MAX_NS;
 }
 
 /* Has the VIPs announced that have moved after the log index, or that this node holds by the link's decision.

@@ -78,7 +78,7 @@ static uint64_t punctual(const struct core *core, uint64_t usable, time_ns now)
     uint64_t late = 0;
     for (int i = 0; i < core->nodes_end; i++) {
         const struct hearing *h = &core->hearing[i];
-        late |= (uint64_t)(h->last.rests && now > h->heard + (REST_INTERVALS + 1) * core_interval(core)) << i;
+        late |= (uint64_t)(h->last.rests && now > h->heard + (REST_INTERVALS + 1) * pace_get_longest_interval(core)) << i;
     }
     return usable & ~late ? usable & ~late : usable;
 }

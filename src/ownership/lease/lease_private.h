@@ -76,6 +76,14 @@ time_ns pace_get_extra_time(const struct core *core, int node);
 /* Returns whether that timeout is shorter than the timing's. */
 bool pace_has_short_lease(const struct core *core, int node);
 void pace_table_changed(struct core *core, time_ns now);
+/* Decides whether heartbeats may be relaxed. The VIPs that can fail over early must be known by then. */
+void pace_update_relaxing(struct core *core, time_ns now);
+/* Keeps this node's heartbeats brisk for the next two seconds. */
+void pace_postpone_relaxing(struct core *core, time_ns now);
+/* Returns whether this node's heartbeats have the relaxed interval, instead of the timing's brisk one. */
+bool pace_is_relaxed(const struct core *core);
+time_ns pace_get_brisk_interval(const struct core *core);
+time_ns pace_get_relaxed_interval(const struct core *core);
 /* Returns the interval that another node may use, even if this node does not. */
 time_ns pace_get_longest_interval(const struct core *core);
 /* Returns whether the interval has just changed, so that a longer gap between heartbeats is no delay. */

@@ -34,24 +34,40 @@ time_ns core_suspect(const struct core *core)
     return core->table->timing.suspect_ms * MS;
 }
 
-/* Returns the interval between this node's heartbeats. Just after a change of the timing, that is the
- * shorter of the old and the new interval. */
-time_ns core_interval(const struct core *core)
+/* Just after a change of the timing, this is the shorter of the old and the new interval. */
+time_ns pace_get_brisk_interval(const struct core *core)
 {
-    if (core->pace.may_relax && core->request.is_patient && core->last_now < core->lease.end &&
-        core->last_now >= core->pace.relax_changed_at + RELAX_AFTER_NS) {
-        return RELAXED_INTERVALS * core->table->timing.interval_ms * MS;
-    }
     bool keeps_short_interval = core->last_now < core->pace.brisk_by && get_timing_change(core)->open;
+
     return (keeps_short_interval ? get_timing_change(core)->lenient.interval_ms
                                  : core->table->timing.interval_ms) *
            MS;
 }
 
+time_ns pace_get_relaxed_interval(const struct core *core)
+{
+    return RELAXED_INTERVALS * core->table->timing.interval_ms * MS;
+}
+
+bool pace_is_relaxed(const struct core *core)
+{
+    return core->pace.may_relax && core->last_now < core->lease.end && core->last_now >= core->pace.relax_at;
+}
+
+void pace_postpone_relaxing(struct core *core, time_ns now)
+{
+    core->pace.relax_at = now + RELAX_AFTER_NS;
+}
+
+/* Returns the interval between this node's heartbeats. */
+time_ns core_interval(const struct core *core)
+{
+    return pace_is_relaxed(core) ? pace_get_relaxed_interval(core) : pace_get_brisk_interval(core);
+}
+
 time_ns pace_get_longest_interval(const struct core *core)
 {
-    return core->pace.may_relax ? RELAXED_INTERVALS * core->table->timing.interval_ms * MS
-                                : core_interval(core);
+    return core->pace.may_relax ? pace_get_relaxed_interval(core) : pace_get_brisk_interval(core);
 }
 
 uint32_t core_get_interval_ms(const struct core *core)
@@ -217,16 +233,36 @@ time_ns pace_get_release_timeout(const struct core *core, int node, time_ns now)
 void pace_table_changed(struct core *core, time_ns now)
 {
     const struct timing_change *change = get_timing_change(core);
-    bool may_relax = timing_allows_relaxed_heartbeats(core->table);
 
-    if (may_relax != core->pace.may_relax) {
-        core->pace.may_relax = may_relax;
-        core->pace.relax_changed_at = now;
-    }
     if (change->index != core->pace.index) {
         core->pace.index = change->index;
         core->pace.lenient_by = core->caught_up ? now + change->lenient.promise_ms * MS : 0;
         core->pace.brisk_by = now + 2 * change->lenient.promise_ms * MS;
+    }
+}
+
+/* A stateless VIP that cannot fail over early needs a short lease, and so brisk heartbeats of all nodes. */
+static bool are_long_leases_harmless(const struct core *core)
+{
+    bool has_vips = false;
+
+    FOR_VIPS(slot, vip, core->table) {
+        if (vip->settings.enabled && vip->settings.stateless && !bit_get(core->link.early, (unsigned)slot)) {
+            return false;
+        }
+        has_vips |= vip->settings.enabled;
+    }
+    return has_vips;
+}
+
+void pace_update_relaxing(struct core *core, time_ns now)
+{
+    bool may_relax = timing_allows_relaxed_heartbeats(core->table) && are_long_leases_harmless(core);
+
+    if (may_relax != core->pace.may_relax) {
+        core->pace.may_relax = may_relax;
+        core->pace.relax_changed_at = now;
+        pace_postpone_relaxing(core, now);
     }
 }
 

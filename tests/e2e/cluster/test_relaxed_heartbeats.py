@@ -4,7 +4,7 @@ from cluster import Cluster
 from waits import eventually
 
 
-def test_heartbeats_are_relaxed_only_while_all_vips_are_exclusive():
+def test_heartbeats_are_relaxed_only_while_no_vip_needs_a_short_lease():
     with Cluster(3, "auto") as cluster:
         a = cluster.start().wait_formed()["a"]
 
@@ -14,4 +14,6 @@ def test_heartbeats_are_relaxed_only_while_all_vips_are_exclusive():
         cluster.add_vip(cluster.vip4(0))
         eventually(read_interval_ms, 60)
         cluster.add_vip(cluster.vip4(1), "--stateless", "yes")
+        eventually(read_interval_ms, 60)
+        a.vipctl("settings", "set", "drain-timeout=0s")  # A VIP whose connections are not kept cannot fail over early.
         eventually(read_interval_ms, None)

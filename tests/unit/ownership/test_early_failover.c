@@ -358,6 +358,128 @@ static void test_a_request_during_which_this_node_stalls_is_no_evidence(void **s
     bed_close(bed);
 }
 
+/* ---------------------------------------------------------------- Relaxed heartbeats */
+
+#define SETTLE_MS 3000
+#define COUNTED_MS 600
+
+struct traffic
+{
+    unsigned n_heartbeats[NODES_MAX];
+    unsigned n_repeats[NODES_MAX];
+};
+
+static void count_heartbeats(const struct bed *bed, uint64_t previous_seq, struct traffic *traffic)
+{
+    FOR_FIRST(action, bed->actions->list, bed->actions->n) {
+        if (action->type == ACT_HEARTBEAT) {
+            unsigned *counts =
+                action->heartbeat.seq == previous_seq ? traffic->n_repeats : traffic->n_heartbeats;
+
+            counts[table_node_by_id(bed->table, action->to)]++;
+        }
+    }
+}
+
+/* Runs this node beside two sound ones. Those in `unfit_nodes` say that they cannot serve any VIP. */
+static struct traffic run_beside_two_nodes(struct bed *bed, int duration_ms, uint64_t unfit_nodes)
+{
+    struct traffic traffic = {0};
+
+    for (int ms = 0; ms < duration_ms; ms++) {
+        uint64_t seq = bed->core->beat.seq;
+
+        bed->now += MS;
+        bed_step(bed, (struct event){.type = EV_TIMER});
+        count_heartbeats(bed, seq, &traffic);
+        for (int node = OWNER; node <= THIRD && bed->core->beat.seq != seq; node++) {
+            struct heartbeat beat = make_heartbeat(bed, node);
+            struct answer answer = bed_answer_of(bed, node);
+
+            beat.timeout_ms = TIMING_PATIENT_TIMEOUT_MS;
+            beat.stateless.is_relaxed = true;
+            beat.stateless.unfit =
+                (struct slot_set){.n_bytes = 1, .bytes = {in_set(unfit_nodes, node) ? UINT8_MAX : 0}};
+            answer.lease_us = TIMING_PATIENT_TIMEOUT_MS * 1000;
+            bed_answer(bed, &answer);
+            bed_hear(bed, &beat);
+        }
+    }
+    return traffic;
+}
+
+static struct traffic count_settled_traffic(struct bed *bed, uint64_t unfit_nodes)
+{
+    (void)run_beside_two_nodes(bed, SETTLE_MS, unfit_nodes);
+    return run_beside_two_nodes(bed, COUNTED_MS, unfit_nodes);
+}
+
+static struct bed *open_cluster_as_owner(void)
+{
+    struct bed *bed = open_cluster(3);
+
+    bed_move(bed, VIP, 0);
+    prefer_third_node(bed);
+    bed->table->vips[OTHER_VIP].settings.enabled = false;
+    announce_change(bed);
+    return bed;
+}
+
+static void test_only_the_first_successor_hears_an_idle_owner_at_the_brisk_interval(void **state)
+{
+    struct bed *bed = open_cluster_as_owner();
+
+    struct traffic traffic = count_settled_traffic(bed, 0);
+    assert_int_equal(traffic.n_heartbeats[OWNER], 10);
+    assert_int_equal(traffic.n_heartbeats[THIRD], 10);
+    assert_int_equal(traffic.n_repeats[OWNER], 0);
+    assert_int_equal(traffic.n_repeats[THIRD], 20);
+
+    traffic = count_settled_traffic(bed, UINT64_C(1) << THIRD);
+    assert_int_equal(traffic.n_repeats[OWNER], 20);
+    assert_int_equal(traffic.n_repeats[THIRD], 0);
+    bed_close(bed);
+}
+
+static void test_a_node_without_vips_repeats_nothing(void **state)
+{
+    struct bed *bed = open_cluster(3);
+
+    announce_change(bed);
+    struct traffic traffic = count_settled_traffic(bed, 0);
+    assert_int_equal(traffic.n_heartbeats[OWNER], 10);
+    assert_int_equal(traffic.n_repeats[OWNER] + traffic.n_repeats[THIRD], 0);
+    bed_close(bed);
+}
+
+static void test_a_vip_that_waits_for_the_lease_keeps_heartbeats_brisk(void **state)
+{
+    struct bed *bed = open_cluster_as_owner();
+
+    keep_no_connections(bed);
+    announce_change(bed);
+    struct traffic traffic = count_settled_traffic(bed, 0);
+    assert_true(traffic.n_heartbeats[THIRD] >= 30);
+    assert_int_equal(traffic.n_repeats[THIRD], 0);
+    bed_close(bed);
+}
+
+static void test_a_successor_counts_the_silence_from_the_last_repeat(void **state)
+{
+    struct bed *bed = open_cluster(2);
+    unsigned n_beacons;
+
+    receive_heartbeats(bed);
+    const struct heartbeat beat = make_heartbeat(bed, OWNER);
+    for (int i = 0; i < 3; i++) {
+        bed_hear(bed, &beat);
+        assert_int_equal(observe_silence(bed, NOBODY_ANSWERS, 30, &n_beacons), NEVER_TAKEN);
+        assert_int_equal(n_beacons, 0);
+    }
+    assert_in_range(observe_silence(bed, NOBODY_ANSWERS, OBSERVATION_MS, &n_beacons), 1, EARLY_MS - 30);
+    bed_close(bed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -367,6 +489,10 @@ int main(void)
         cmocka_unit_test(test_an_owner_with_a_successor_requests_a_lease_that_bridges_a_stall),
         cmocka_unit_test(test_an_unheard_owner_is_asked_once_a_second_and_reported_until_it_falls_silent),
         cmocka_unit_test(test_a_request_during_which_this_node_stalls_is_no_evidence),
+        cmocka_unit_test(test_only_the_first_successor_hears_an_idle_owner_at_the_brisk_interval),
+        cmocka_unit_test(test_a_node_without_vips_repeats_nothing),
+        cmocka_unit_test(test_a_vip_that_waits_for_the_lease_keeps_heartbeats_brisk),
+        cmocka_unit_test(test_a_successor_counts_the_silence_from_the_last_repeat),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

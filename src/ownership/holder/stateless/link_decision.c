@@ -5,6 +5,7 @@
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/second_holders.h"
 #include "ownership/holder/stateless/link_attendance.h"
+#include "ownership/holder/stateless/link_repeats.h"
 #include "ownership/holder/stateless/link_reports.h"
 #include "ownership/holder/stateless/link_requests.h"
 #include "ownership/holder/stateless/link_scan.h"
@@ -34,6 +35,9 @@ void link_decision_table_changed(struct core *core)
         }
     }
     core->link.has_news = true;
+    if (core->link.n_governed > 0) {
+        link_repeats_record_change(core, core->last_now);
+    }
 }
 
 /* While this daemon was paused, the kernel closed the packet fence, and another node may have taken its VIPs.
@@ -123,6 +127,9 @@ void link_decision_step(struct core *core, time_ns now, struct actions *actions)
         if (knows_table && !core->agent.awaits_fence) {
             scan_if_due(core, now, actions);
         }
+    }
+    if (core->link.n_active > 0) {
+        link_repeats_record_change(core, now);
     }
     link_requests_step(core, now, actions);
     renew_deadline(core, now, actions);
@@ -238,7 +245,7 @@ bool link_decision_delays_vip(const struct core *core, unsigned vip, time_ns now
     if (core->table->vips[vip].settings.pinned == core->slot) {
         return false; /* The leader leaves a pinned VIP where it is. */
     }
-    if (now < leased_since + 2 * core_interval(core)) {
+    if (now < leased_since + 2 * pace_get_longest_interval(core)) {
         return true; /* The other nodes' heartbeats may be yet to arrive. */
     }
     return now < MAX(leased_since, core->agent.tenures[vip].since) + HANDOVER_NS &&
@@ -262,7 +269,7 @@ uint32_t core_get_early_failover_ms(const struct core *core, int node)
     if (!in_set(core->link.covered_owners, node)) {
         return 0;
     }
-    return (uint32_t)((link_reports_get_patience(core) + link_requests_get_round(core)) / MS);
+    return (uint32_t)((link_reports_get_patience(core, false) + link_requests_get_round(core)) / MS);
 }
 
 uint32_t link_decision_count_addresses(const struct core *core)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/stateless/link_repeats.h"
 #include "ownership/holder/stateless/link_scope.h"
 #include "table/vip/track.h"
 #include "table/vip/vip_texts.h"
@@ -124,6 +125,7 @@ static void survey_own_fitness(struct core *core, time_ns now)
     if (memcmp(unfit, core->link_reports.unfit[core->slot], size) != 0) {
         memcpy(core->link_reports.unfit[core->slot], unfit, size);
         core->link_reports.fitness_changed_at = now;
+        link_repeats_record_change(core, now);
         core->link.has_news = true;
     }
     core->link_reports.is_unrecorded = !does_table_have_own_state(core);
@@ -133,9 +135,11 @@ static void survey_own_fitness(struct core *core, time_ns now)
     core->link_reports.survey_at = now + (time_ns)core->link.n_governed * SURVEY_NS_PER_VIP;
 }
 
-time_ns link_reports_get_patience(const struct core *core)
+time_ns link_reports_get_patience(const struct core *core, bool is_relaxed)
 {
-    return MISSED_HEARTBEATS * core_interval(core) + HEARTBEAT_JITTER_NS;
+    time_ns interval = is_relaxed ? pace_get_relaxed_interval(core) : pace_get_brisk_interval(core);
+
+    return MISSED_HEARTBEATS * interval + HEARTBEAT_JITTER_NS;
 }
 
 static void update_heard_nodes(struct core *core, time_ns now, struct actions *actions)
@@ -146,7 +150,9 @@ static void update_heard_nodes(struct core *core, time_ns now, struct actions *a
         const struct hearing *hearing = &core->hearing[node];
         /* After a pause of this node, the heartbeats of a node that was heard may be waiting. */
         time_ns since = in_set(core->link_reports.heard, node) ? hearing->since : 0;
-        time_ns overdue_at = MAX(hearing->heard, since) + link_reports_get_patience(core);
+        time_ns heard_at = MAX(hearing->heard, core->link_reports.repeated_at[node]);
+        time_ns overdue_at =
+            MAX(heard_at, since) + link_reports_get_patience(core, hearing->last.stateless.is_relaxed);
 
         if (node == core->slot || !hearing->last.stateless.is_complete || now >= overdue_at) {
             continue;
@@ -155,6 +161,9 @@ static void update_heard_nodes(struct core *core, time_ns now, struct actions *a
         if (in_set(core->link.early_owners, node)) {
             core_deadline(actions, overdue_at);
         }
+    }
+    if (((heard ^ core->link_reports.heard) & core->table->voters) != 0) {
+        link_repeats_record_change(core, now);
     }
     core->link.has_news |= heard != core->link_reports.heard;
     core->link_reports.heard = heard;
@@ -210,6 +219,7 @@ void link_reports_fill_heartbeat(const struct core *core, struct heartbeat *beat
         return;
     }
     link_reports_fill(core, (unsigned)(beat->seq % core->link.n_pages), now, &beat->stateless);
+    beat->stateless.is_relaxed = pace_is_relaxed(core);
     beat->stateless.answering_owners = core->link_requests.answering;
     beat->stateless.covered_owners = core->link.early_owners;
     beat->stateless.is_covered = in_set(core->link.covered_owners, core->slot);
@@ -230,7 +240,15 @@ void link_reports_record_heartbeat(struct core *core, int node, const struct hea
             core->link_reports.held[node][word] = held;
             core->link_reports.unfit[node][word] = unfit;
             core->link.has_news = true;
+            link_repeats_record_change(core, core->last_now);
         }
+    }
+}
+
+void link_reports_record_repeat(struct core *core, int node, const struct heartbeat *beat, time_ns now)
+{
+    if (beat->seq == core->hearing[node].last.seq) {
+        core->link_reports.repeated_at[node] = now;
     }
 }
 

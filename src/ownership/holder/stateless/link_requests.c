@@ -107,7 +107,7 @@ static unsigned get_prober_index(const struct core *core, unsigned vip)
 
 static time_ns get_echo_spacing(const struct core *core)
 {
-    time_ns spacing = core_interval(core) / ECHOES_PER_INTERVAL;
+    time_ns spacing = pace_get_brisk_interval(core) / ECHOES_PER_INTERVAL;
 
     return MIN(MAX(spacing, ECHO_SPACING_MIN_NS), ECHO_SPACING_MAX_NS);
 }
