@@ -837,13 +837,13 @@ static const struct command table[] = {
         "other nodes. The command makes every node accept the new key, switches every node to it, reopens all\n"
         "connections between nodes, and stops accepting the old key.\n"
         "KEY is an id from vipctl key list (default: the last\n"
-        "key that is in every node's file). The command is refused (exit code 3) if a node would be cut off,\n"
-        "unless you give --force. If it is interrupted, run it again: it continues where it stopped. Without\n"
-        "a new key, it exits with 6.",
+        "key that is in every node's file). The command is refused (exit code 3) if a node would be cut off.\n"
+        "With --force, it continues without unreachable nodes. If it is interrupted, run it again: it continues\n"
+        "where it stopped. Without a new key, it exits with 6.",
         "  vipctl key rotate --new\n"
         "  vipctl keygen >> /etc/vipd/cluster.key   # on one node; copy it to the others\n"
         "  vipctl key rotate --dry-run && vipctl key rotate\n"
-        "  sed -i 1d /etc/vipd/cluster.key          # afterwards, on every node\n",
+        "  sed -i '$!d' /etc/vipd/cluster.key       # afterwards, on every node\n",
         key_rotate_options, 0, 1, true, run_key_rotate,
     },
     {
