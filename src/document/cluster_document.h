@@ -60,7 +60,7 @@ struct cluster_document
     struct settings settings;
     struct voting voting;
     int n_groups;
-    struct wanted_group groups[GROUPS_MAX];
+    struct wanted_group groups[GROUPS_IN_USE_MAX];
     uint32_t n_vips;
     struct wanted_vip vips[VIPS_MAX]; /* in the order of their names once read */
     struct vip_texts texts[VIPS_MAX]; /* the strings of those VIPs that have any, in the order of the document */

@@ -131,8 +131,8 @@ static int settle_slots(struct cluster_reader *reader)
             }
             if (next == VIPS_MAX) {
                 return cluster_hint(reader, ERROR_LIMIT_REACHED,
-                    config_refuse(&reader->config, vip->at->key, "a cluster can have at most %d VIPs, including deleted VIPs that are still being released", VIPS_MAX),
-                    "docs/reference/limits.md states the limits");
+                    config_refuse(&reader->config, vip->at->key, "a cluster can have at most %d VIPs, including those that are to be deleted or are still being released", VIPS_MAX),
+                    "to replace VIPs, first apply the document without the new ones, with --prune --wait");
             }
             slot = next;
             next++;
@@ -251,7 +251,7 @@ static void changed_groups(struct cluster_reader *reader)
         for (int i = 0; i < into->n_groups && !listed; i++) {
             listed = streq(into->groups[i].group.name, table->groups[slot].name);
         }
-        if (!listed && into->changes.n_groups < GROUPS_MAX) {
+        if (!listed && into->changes.n_groups < group_count_slots(table)) {
             struct group *gone = &into->changed_groups[into->changes.n_groups++];
 
             *gone = (struct group){.n_prefers = 0};

@@ -273,8 +273,8 @@ static int parse_groups(struct config_reader *reader, const struct document_node
     struct cluster_document *into = field;
 
     into->has_groups = true;
-    if (value->n > GROUPS_MAX) {
-        return config_refuse(reader, value, "%d groups: expected at most %d", value->n, GROUPS_MAX);
+    if (value->n > GROUPS_IN_USE_MAX) {
+        return config_refuse(reader, value, "%d groups: expected at most %d", value->n, GROUPS_IN_USE_MAX);
     }
     FOR_VALUES(item, value) {
         struct wanted_group *wanted = &into->groups[into->n_groups];

@@ -372,7 +372,7 @@ static void add_group_for_manifest_vips(struct import *import, size_t first_vip)
 {
     struct draft *draft = &import->draft;
 
-    if (draft->n_vips - first_vip < 2 || draft->n_groups == GROUPS_MAX) {
+    if (draft->n_vips - first_vip < 2 || draft->n_groups == GROUPS_IN_USE_MAX) {
         return;
     }
     const struct draft_vip *first = &draft->vips[first_vip];

@@ -33,6 +33,7 @@
  * - The request `clients.report`, the trial of a move in heartbeats, and the refusal for unanswered clients (serving.md).
  * - The record of the last applied document (changes.md), `COMMAND_UNDO`, and the events `undo` and `undo-failed`.
  * - The request `uptime.report` has a node's whole log of service (serving.md).
+ * - The table has twice as many slots for groups, and `COMMAND_APPLY` can change as many (documents.md).
  */
 
 #define ARBITER_UNSET_FORMAT 10 /* The setting `arbiter` has `auto` in place of `unset`, and a leader may have chosen the gateway. */
@@ -45,7 +46,7 @@
 #define PROGRAM_DIGESTS_FORMAT 10 /* A node reports only the names of its programs. */
 #define RELAXED_HEARTBEATS_FORMAT 10 /* Heartbeats keep their interval in a cluster with only exclusive VIPs. */
 #define REPEATED_DRAIN_FORMAT 10 /* The drain of a drained node does not repeat the moves that have failed. */
-#define RESULT_LIMITS_FORMAT 10 /* The limits of checks and tracked interfaces count what a change removes. */
+#define RESULT_LIMITS_FORMAT 10 /* The limits of checks, groups and tracked interfaces count what a change removes. */
 #define RETIRED_SETTINGS_FORMAT 10 /* The retired settings and the state of long leases are stored. */
 #define SERVICE_LOG_FORMAT 10 /* A node logs only the time in which it has no quorum. */
 #define ROLE_BAR_FORMAT 10 /* No server is barred as a stale primary. */

@@ -20,7 +20,8 @@
 #define PORTION_MIN 64          /* VIPs that may leave the nodes that hold them in one entry ... */
 #endif
 #define PORTIONS_MAX 64         /* ... or, of a plan with more, so many that it takes no more entries than this */
-#define GROUPS_MAX 256
+#define GROUPS_IN_USE_MAX 256   /* groups that have attributes, or a VIP that is not deleted */
+#define GROUPS_MAX (2 * GROUPS_IN_USE_MAX) /* slots of groups; a deleted VIP keeps its group until it has been released */
 #define PREFERS_MAX 8           /* weighted preferences of one VIP or group */
 #define APART_MAX 8             /* apart-from references of one VIP */
 #ifndef LINKS_MAX

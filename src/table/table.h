@@ -432,6 +432,7 @@ int table_node_by_network(const struct table *table, const struct addr *addr);
 /* Whether a node with that id can be a member: the table has it, or is older than the id. */
 bool table_may_have(const struct table *table, uint64_t id);
 bool group_says(const struct group *group); /* it has preferences, checks, hooks or a failback of its own */
+uint32_t group_count_slots(const struct table *table); /* Returns how many slots groups may use in the table's format. */
 int table_group_by_name(const struct table *table, const char *name);
 
 /* The first of `links` that would carry `vip`: the one that its dev names, or, without a dev, one in its very subnet, by the VIP's length. Only where

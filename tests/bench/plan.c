@@ -117,7 +117,7 @@ static void with_every_rule(void)
         struct vip *vip = &table.vips[i];
         vip->owner = SLOT_NONE;
         vip->settings.nodes = 0;
-        if (i % 4 == 0 && i / 16 < GROUPS_MAX) {
+        if (i % 4 == 0 && i / 16 < GROUPS_IN_USE_MAX) {
             vip->group = (int16_t)(i / 16);
             snprintf(table.groups[vip->group].name, NAME_SIZE, "g%d", vip->group);
         } else if (i % 5 == 1 && i > 0) {

@@ -669,11 +669,11 @@ static void convert_failover_unit_to_vips(struct ka_merge *merge, size_t first_m
     }
     failover_unit_convert_priorities(&unit, &placement);
     if (addresses->n > 1) {
-        if (draft->n_groups == GROUPS_MAX) {
+        if (draft->n_groups == GROUPS_IN_USE_MAX) {
             import_add_note(import, IMPORT_ERROR, instance->at, unit.name,
                             "too many instances or sync groups with several addresses: a cluster can have at "
                             "most %d groups",
-                            GROUPS_MAX);
+                            GROUPS_IN_USE_MAX);
             return;
         }
         struct draft_group group = {

@@ -134,9 +134,10 @@ static int add_vip_group_for_failover_unit(struct cib *cib, const struct cib_uni
         }
     }
     struct place at = cib_get_element_file_and_line(cib, named->element);
-    if (draft->n_groups == GROUPS_MAX) {
+    if (draft->n_groups == GROUPS_IN_USE_MAX) {
         import_add_note(import, IMPORT_LOST, at, named->name,
-                        "a cluster can have at most %d groups, so these VIPs move separately", GROUPS_MAX);
+                        "a cluster can have at most %d groups, so these VIPs move separately",
+                        GROUPS_IN_USE_MAX);
         return DRAFT_NO_GROUP;
     }
     struct draft_group group = {

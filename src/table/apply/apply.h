@@ -189,6 +189,9 @@ int apply_group_named(const struct apply *apply, const char *name);
 void apply_group_put(const struct apply *apply, const struct group *wanted);
 /* Forgets the groups without VIPs and preferences. */
 void apply_groups_forget(const struct apply *apply);
+/* Returns whether the groups are within their limit after `changes`, whose groups must all have slots. If not, it refuses the
+ * command, and forgets the new groups. */
+bool apply_validate_group_count(const struct apply *apply, const struct apply_command *changes);
 
 /* check.c: each returns true, or sets the outcome and returns false. */
 bool check_name(const struct apply *apply, const char *what, const char *name);

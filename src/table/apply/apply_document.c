@@ -293,7 +293,7 @@ static void change_vips(const struct apply *apply, const uint64_t *added)
  * Returns false on an error; the caller must then undo the additions with apply_vip_take_back(). */
 static bool add_tentatively(const struct apply *apply, uint64_t *ret_added)
 {
-    if (!make_groups(apply)) {
+    if (!make_groups(apply) || !apply_validate_group_count(apply, &apply->command->apply)) {
         return false;
     }
     if (!add_vips(apply, ret_added)) {

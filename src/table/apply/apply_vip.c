@@ -203,6 +203,10 @@ void apply_vip_add(const struct apply *apply)
             return;
         }
     }
+    if (!apply_validate_group_count(apply, &(struct apply_command){0})) {
+        apply_vip_take_back(apply);
+        return;
+    }
     FOR_FIRST(vip, command->vip_add.vips, n) {
         int slot = table_vip_by_addr(apply->table, &vip->address.addr);
 
@@ -281,6 +285,11 @@ void apply_vip_set(const struct apply *apply)
     apply_add_to_scope(apply, &scope, OBJECT_VIP, slot);
     struct vip vip = table->vips[slot];
     if (!set_attributes(apply, &vip, slot, &command->vip_set.spec, command->vip_set.set & ~(uint32_t)VIP_SET_LEN)) {
+        return;
+    }
+    struct vip_item item = {.slot = (uint16_t)slot, .set = command->vip_set.set};
+    TEXT_COPY(item.spec.group, command->vip_set.spec.group);
+    if (!apply_validate_group_count(apply, &(struct apply_command){.vips = &item, .n_vips = 1})) {
         return;
     }
     if ((command->vip_set.set & VIP_SET_PINNED) != 0) {

@@ -32,8 +32,8 @@ def format_vips(n, first=0, group=""):
                                f"{f', group: {group}{i}' if group else ''}}}\n" for i in range(first, first + n))  # fmt: skip
 
 
-def format_groups(n):
-    return "groups:\n" + "".join(f"  s{i}: {{prefer: {{a: 1}}}}\n" for i in range(n))
+def format_groups(n, first=0, prefix="s"):
+    return "groups:\n" + "".join(f"  {prefix}{i}: {{prefer: {{a: 1}}}}\n" for i in range(first, first + n))
 
 
 def format_services(n):
@@ -76,6 +76,38 @@ def test_diff_refuses_what_apply_refuses(tmp_path):
         crowded = format_groups(200) + "vips: {v: {address: 10.77.1.1/16, group: t7}}\n"
         assert re.search(r"one of s0, s1, .*s\d+ and \d+ others; did you mean 's7'", run_with_document(crowded, "diff")[1])
         assert node.vipctl("export")["revision"] == before
+
+
+def test_a_document_can_replace_all_groups(tmp_path):
+    path = tmp_path / "c.yaml"
+    with Cluster(1, profile=CALM) as cluster:
+        (node,) = cluster.start().wait_formed()
+        # The second document keeps the VIPs, and the third replaces them too.
+        for prefix, first in ("g", 0), ("h", 0), ("i", 256):
+            path.write_text(format_groups(256, first, prefix) + format_vips(256, first, prefix))
+            assert node.vipctl_raw("validate", "-f", str(path)).returncode == DONE
+            assert node.vipctl("diff", "--prune", "--force", "-f", str(path))["differs"]
+            node.vipctl("apply", "--prune", "--force", "--wait", "-f", str(path))
+            assert not node.vipctl("diff", "--prune", "-f", str(path))["differs"]
+        node.vipctl("rollback", "--force", "--wait")
+        assert {row["name"] for row in node.rows("group", "list")} == {f"h{i}" for i in range(256)}
+
+
+@pytest.mark.release
+def test_a_full_cluster_replaces_vips_as_the_refusal_advises(tmp_path):
+    path = tmp_path / "c.yaml"
+    with Cluster(1, profile=CALM) as cluster:
+        (node,) = cluster.start().wait_formed()
+
+        def apply(text):
+            path.write_text(text)
+            return node.vipctl_raw("apply", "--prune", "--wait", "--timeout", "60s", "-f", str(path))
+
+        assert apply(format_vips(VIPS)).returncode == DONE
+        refused = apply(format_vips(VIPS, first=2000))
+        assert refused.returncode == FAILED and "without the new ones" in refused.stderr, refused.stderr
+        assert apply(format_vips(VIPS - 2000, first=2000)).returncode == DONE
+        assert apply(format_vips(VIPS, first=2000)).returncode == DONE
 
 
 def count_page_faults_of_children(node):

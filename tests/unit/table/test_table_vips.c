@@ -331,20 +331,42 @@ static void groups_come_and_go(void **state)
     assert_int_equal(table_group_by_name(&table, ""), SLOT_NONE);
 }
 
+static enum outcome_code add_in_own_group(int i)
+{
+    struct vip_spec spec = spec_of("10.2.0.1/16");
+
+    spec.address.addr.bytes[2] = (uint8_t)(i >> 8);
+    spec.address.addr.bytes[3] = (uint8_t)i;
+    snprintf(spec.group, sizeof spec.group, "g%d", i);
+    return add_spec(&spec);
+}
+
 static void as_many_groups_as_there_may_be(void **state)
 {
-    for (int i = 0; i <= GROUPS_MAX; i++) {
-        struct vip_spec spec = spec_of("10.2.0.1/16");
+    struct command command;
 
-        spec.address.addr.bytes[2] = (uint8_t)(i >> 8);
-        spec.address.addr.bytes[3] = (uint8_t)i;
-        snprintf(spec.group, sizeof spec.group, "g%d", i);
-        if (i < GROUPS_MAX) {
-            assert_int_equal(add_spec(&spec), OUTCOME_DONE);
-        } else {
-            assert_void(add_spec(&spec), OUTCOME_LIMIT);
-        }
+    table.format = RESULT_LIMITS_FORMAT - 1;
+    for (int i = 0; i < GROUPS_IN_USE_MAX; i++) {
+        assert_int_equal(add_in_own_group(i), OUTCOME_DONE);
     }
+    assert_int_equal(del(COMMAND_VIP_DELETE, 0, 0), OUTCOME_DONE);
+    assert_void(add_in_own_group(300), OUTCOME_LIMIT); /* A node of the last release has no slot for it. */
+    table.format = RESULT_LIMITS_FORMAT;
+    assert_int_equal(add_in_own_group(300), OUTCOME_DONE);
+    assert_string_equal(table.groups[table.vips[0].group].name, "g0");
+    assert_void(add_in_own_group(301), OUTCOME_LIMIT);
+
+    command = set_of(1, VIP_SET_GROUP);
+    strcpy(command.vip_set.spec.group, "other");
+    assert_int_equal(apply(&command), OUTCOME_DONE); /* Its former group goes. */
+    command = command_of(COMMAND_GROUP_SET);
+    command.group = (struct group){.name = "g0", .failback = OWN_FAILBACK_NEVER};
+    assert_void(apply(&command), OUTCOME_LIMIT);
+    strcpy(command.group.name, "other");
+    assert_int_equal(apply(&command), OUTCOME_DONE);
+    command = set_of(1, VIP_SET_GROUP);
+    strcpy(command.vip_set.spec.group, "third");
+    assert_void(apply(&command), OUTCOME_LIMIT); /* Its former group now stays. */
 }
 
 static void a_group_has_one_pin(void **state)
