@@ -39,8 +39,8 @@ struct attribute
     const char *words[ATTRIBUTE_WORDS_MAX]; /* the keyword for each value of an ATTRIBUTE_WORD */
     /*
      * Services and notifications have a more lenient syntax than other objects. Keywords ignore case, numbers
-     * may be in quotes, a duration without a unit is in seconds, and a document may give `none`. A request
-     * gives a list with the text of each option. Default values are not written to documents.
+     * may be in quotes, and a document may give `none`. A request gives a list with the text of each option,
+     * and may give seconds without a unit. Default values are not written to documents.
      */
     bool is_lenient;
     bool is_always_exported; /* A document names the attribute even if it is empty. */

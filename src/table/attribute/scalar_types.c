@@ -9,8 +9,6 @@
 #include "table/attribute/type.h"
 
 #define NUMBER_DIGITS_MAX 11 /* A number with more digits is out of range, and is not converted. */
-/* In a document, a duration with more digits and no unit was probably meant as milliseconds. */
-#define BARE_SECONDS_DIGITS_MAX 2
 
 /* ------------------------------------------------------------------ booleans and keywords */
 
@@ -194,10 +192,8 @@ static bool is_bare_seconds(const struct config_reader *reader, const char *text
 {
     size_t n_digits = strspn(text, "0123456789");
 
-    if (!reader->key->attribute->is_lenient || n_digits == 0 || text[n_digits] != '\0') {
-        return false;
-    }
-    return config_is_request(reader) || n_digits <= BARE_SECONDS_DIGITS_MAX;
+    return reader->key->attribute->is_lenient && config_is_request(reader) && n_digits > 0 &&
+           text[n_digits] == '\0';
 }
 
 static int read_duration(struct config_reader *reader, const struct document_node *value, uint32_t *ret_ms)

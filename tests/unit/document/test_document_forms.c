@@ -127,6 +127,7 @@ static const struct
     {"checks: {c: {process: none}}", "has no target"},
     {"notifications: {ops: {mail: none}}", "has no destination"},
     {SERVICE("check: {every: 500}"), "did you mean 500ms?"},
+    {SERVICE("check: {every: 2}"), "did you mean 2s?"},
 };
 /* clang-format on */
 
