@@ -12,6 +12,8 @@
 
 #include "io/process/priority.h"
 
+#define LISTINGS_WAIT_MS 200u /* A slow disk delays a document for no longer than this. */
+
 struct document_parser
 {
     const struct context *context;
@@ -118,8 +120,16 @@ void call_free_document(struct document_parser *parser, struct call *call)
 
 bool call_read_document(struct document_parser *parser, struct call *call)
 {
-    if (!api_has_document(call->request.op) || call->document || call->document_error[0]) {
+    if (!api_has_document(call->request.op) || call->document_error[0]) {
         return false;
+    }
+    /* The review must see the programs that were installed just before the request. */
+    bool awaits_listings = !view_refresh_listings(parser->view, call->begun_ms) && daemon_now_ms() < call->begun_ms + LISTINGS_WAIT_MS;
+    if (call->document) {
+        if (awaits_listings) {
+            call_again(call, CALL_AGAIN_MS);
+        }
+        return awaits_listings;
     }
     FOR_CALLS(other, parser->calls) { /* each user has one document at a time in work, so that nobody waits for all that another one asks */
         if (call_has_same_user(other, call) && (other->state == CALL_WORKING || (other->state <= CALL_CONFIRMING && other->document))) {

@@ -166,6 +166,11 @@ void listing_refresh(struct listing *listing)
     worker_queue(listing->context->workers[WORKER_BGP], &listing->job);
 }
 
+bool listing_is_read_since(const struct listing *listing, uint64_t since_ms)
+{
+    return listing->listed_ms >= since_ms;
+}
+
 unsigned listing_get_names(const void *ud, const char **ret, unsigned max)
 {
     const struct listing *listing = ud;

@@ -19,6 +19,9 @@ void listing_free(struct listing *listing);
 /* Begins to read the directory again, unless that is in progress. Call it once a second. */
 void listing_refresh(struct listing *listing);
 
+/* Returns whether the directory has been read since the time `since_ms`. */
+bool listing_is_read_since(const struct listing *listing, uint64_t since_ms);
+
 /* Stores up to `max` names in `ret`, and returns their number. Returns `max` if the list is incomplete or out
  * of date. The names are valid until the event loop runs again. `ud` is the listing. */
 unsigned listing_get_names(const void *ud, const char **ret, unsigned max);

@@ -349,14 +349,25 @@ void view_release_scratch(struct view_source *r)
 
 /* ---------------------------------------------------------------- reports */
 
+bool view_refresh_listings(struct view_source *r, uint64_t since_ms)
+{
+    struct listing *const listings[] = {r->permitted_units, r->programs, r->check_programs, r->check_files};
+    bool are_all_read = true;
+
+    FOR_ALL(listing, listings) {
+        if (!listing_is_read_since(*listing, since_ms)) {
+            listing_refresh(*listing);
+            are_all_read = false;
+        }
+    }
+    return are_all_read;
+}
+
 void view_send_report(struct view_source *r)
 {
     uint64_t leader = r->context->table->cluster_id ? forward_get_connected_leader(r->context, r->deps.members) : 0;
 
-    listing_refresh(r->permitted_units);
-    listing_refresh(r->programs);
-    listing_refresh(r->check_programs);
-    listing_refresh(r->check_files);
+    view_refresh_listings(r, daemon_now_ms());
     if (!leader) {
         r->told_leader = 0;
         return;

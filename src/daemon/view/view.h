@@ -87,6 +87,10 @@ bool view_advance_failure_analysis(struct view_source *source, const struct api_
 /* Releases the scratch memory in which replies are built, so that the kernel can reclaim its pages. */
 void view_release_scratch(struct view_source *source);
 
+/* Begins to list the programs and units that have not been listed since `since_ms`. Returns true if all have
+ * been. */
+bool view_refresh_listings(struct view_source *source, uint64_t since_ms);
+
 /* Sends this node's diagnostics to the leader if they have changed, or have not been sent for a while. */
 void view_send_report(struct view_source *source);
 

@@ -1,4 +1,4 @@
-"""`doctor` names a check or hook that was edited on only one node."""
+"""`doctor` names a check or hook that was edited on only one node, and a document finds a new one."""
 
 from cluster import CALM, Cluster, wait_until
 
@@ -29,3 +29,22 @@ def test_doctor_names_the_program_and_the_nodes():
         wait_until(lambda: notes() == expected, "doctor names both")
         install(cluster["b"].folder / "hooks/reload", "exit 0")
         wait_until(lambda: notes() == expected[1:], "the hook is the same again")
+
+
+def test_a_document_sees_a_program_that_was_just_installed(tmp_path):
+    path = tmp_path / "c.yaml"
+    with Cluster(1, profile=CALM) as cluster:
+        (node,) = cluster
+        node.extra |= {"checks-dir": node.folder / "checks"}
+        install(node.folder / "checks/old", "exit 0")
+        cluster.start().wait_formed()
+
+        def warnings(command, program):
+            path.write_text(f"checks: {{c: {{exec: {program}}}}}\nvips: {{v: {{address: {cluster.vip4(0)}, require: c}}}}\n")
+            return node.vipctl(*command, "-f", str(path)).get("warnings", [])
+
+        warnings(["apply", "--wait"], "old")
+        wait_until(lambda: warnings(["diff"], "missing"), "a missing program gets a warning")
+        for command in "diff", "apply":
+            install(node.folder / "checks" / command, "exit 0")
+            assert warnings([command], command) == []
