@@ -1,5 +1,6 @@
 #include "daemon/dispatch.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "daemon/core_log.h"
@@ -8,6 +9,7 @@
 #include "daemon/programs/blocked_units.h"
 #include "daemon/services/resting_backends.h"
 #include "daemon/timer.h"
+#include "daemon/turn_limit.h"
 #include "io/process/host.h"
 #include "io/process/manager.h"
 #include "io/process/pages.h"
@@ -582,6 +584,7 @@ static void record_loop_cpu_time(struct dispatcher *dispatcher)
     time_ns worked = cpu_time - dispatcher->cpu_time_at_wait;
 
     dispatcher->cpu_time_at_wait = cpu_time;
+    assert(turn_limit_end_turn() || !context->caught_up); /* Only a debug build measures this. */
     if (!context->caught_up) {
         return; /* The node holds no VIP yet. */
     }

@@ -85,7 +85,7 @@ LAYER_OF_FOLDER = {layer: layer for layer in LAYERS} | {f"{layer}/{name}": layer
 
 # A folder of daemon/ may include those of a lower level, and its own. The base is what every module uses; the rest of daemon/ itself
 # connects the modules.
-DAEMON_BASE = ("context", "timer", "own_report")
+DAEMON_BASE = ("context", "timer", "own_report", "turn_limit")
 DAEMON_LEVELS = {
     "base": 0,
     "fence": 1, "programs": 1,
