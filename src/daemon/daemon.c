@@ -133,7 +133,7 @@ static void close_all(void *ud)
     d->has_released_all = !d->context.is_restart && !has_addresses_left;
     audit_close(modules->audit);
     notifications_close(modules->notifications);
-    holder_survey_close(modules->holder_survey);
+    member_survey_close(modules->member_survey);
     move_cleanup_close(modules->move_cleanup);
     keeper_close(modules->keeper);
     resets_close(modules->resets);

@@ -547,7 +547,7 @@ static void poll_modules(struct dispatcher *dispatcher)
         owed_claim_poll(modules->owed_claim);
         gateway_group_poll(modules->gateway_group);
         poll_arbiter_trials(dispatcher);
-        host_survey_poll(modules->host_survey, modules_get_surveyed_table(modules));
+        member_survey_poll(modules->member_survey, modules_get_surveyed_table(modules));
         keeper_poll(modules->keeper);
         move_cleanup_poll(modules->move_cleanup);
         referrals_poll(modules->referrals);

@@ -372,8 +372,7 @@ static void on_arp_nd_message(void *ud, const struct arp_nd *message, const char
         gateway_trial_handle_message(modules->gateway_trial, message, dev);
     }
     referrals_handle_message(modules->referrals, message, dev);
-    host_survey_handle_message(modules->host_survey, table, message);
-    holder_survey_handle_message(modules->holder_survey, table, message);
+    member_survey_handle_message(modules->member_survey, table, message);
 }
 
 /*
@@ -674,7 +673,7 @@ static void create_control_modules(struct modules *modules)
                                                      .datagrams = modules->datagrams,
                                                      .fence = modules->fence,
                                                      .prober = modules->prober,
-                                                     .host_survey = modules->host_survey,
+                                                     .member_survey = modules->member_survey,
                                                      .addresses = modules->addresses,
                                                      .routes = modules->routes,
                                                      .kernel = modules->kernel,
@@ -687,9 +686,8 @@ static void create_control_modules(struct modules *modules)
                                                      .arbiter = modules->arbiter,
                                                      .datapath = modules->datapath,
                                                      .backends_report = modules->backends_report});
-    modules->holder_survey = holder_survey_new(context, modules->conflict);
     modules->notifications = notifications_new(context, modules->raft, modules->members, modules->storage,
-                                               modules->view, modules->holder_survey);
+                                               modules->view, modules->member_survey);
     view_set_notifications(modules->view, notifications_get_api_callbacks(modules->notifications));
     modules->uptime_reports =
         uptime_reports_new(context, &(struct uptime_reports_deps){.adopt = modules->adopt,
@@ -725,7 +723,7 @@ void modules_create(struct modules *modules, const struct context *context, cons
     create_vip_modules(modules);
     modules->prober = prober_new(context, modules->own_report, modules->fence, modules->conflict);
     modules->referrals = referrals_new(context, modules->conflict);
-    modules->host_survey = host_survey_new(context, modules->conflict);
+    modules->member_survey = member_survey_new(context, modules->conflict);
     create_pair_modules(modules);
     create_service_modules(modules);
     create_control_modules(modules);
@@ -736,7 +734,6 @@ void modules_free(struct modules *modules)
     requests_free(modules->requests);
     uptime_reports_free(modules->uptime_reports);
     notifications_free(modules->notifications);
-    holder_survey_free(modules->holder_survey);
     view_source_free(modules->view);
     services_free(modules->services);
     service_maps_free(modules->service_maps);
@@ -756,7 +753,7 @@ void modules_free(struct modules *modules)
     owed_claim_free(modules->owed_claim);
     gateway_group_free(modules->gateway_group);
     presence_free(modules->presence);
-    host_survey_free(modules->host_survey);
+    member_survey_free(modules->member_survey);
     referrals_free(modules->referrals);
     prober_free(modules->prober);
     port_survey_free(modules->port_survey);

@@ -28,7 +28,7 @@
 #include "daemon/pair/gateway_group.h"
 #include "daemon/pair/presence.h"
 #include "daemon/programs/audit.h"
-#include "daemon/reach/host_survey.h"
+#include "daemon/reach/member_survey.h"
 #include "daemon/reach/prober.h"
 #include "daemon/services/alarms.h"
 #include "daemon/services/backends.h"
@@ -123,7 +123,7 @@ struct modules
     struct move_trials *move_trials;
     struct port_survey *port_survey;
     struct prober *prober;
-    struct host_survey *host_survey;
+    struct member_survey *member_survey;
     struct presence *presence;
     struct gateway_group *gateway_group;
     struct owed_claim *owed_claim;
@@ -143,7 +143,6 @@ struct modules
     struct service_maps *service_maps;
     struct services *services;
     struct view_source *view;
-    struct holder_survey *holder_survey;
     struct notifications *notifications;
     struct uptime_reports *uptime_reports;
     struct requests *requests;

@@ -377,7 +377,7 @@ struct api_notices notifications_get_api_callbacks(const struct notifications *n
 
 struct notifications *notifications_new(const struct context *context, struct raft_node *raft,
                                         const struct members *members, struct storage *storage,
-                                        struct view_source *view, struct holder_survey *survey)
+                                        struct view_source *view, struct member_survey *survey)
 {
     const struct quorum_alert_deps deps = {
         .members = members, .storage = storage, .view = view, .survey = survey};

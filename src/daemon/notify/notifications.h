@@ -13,14 +13,14 @@
 #include "daemon/cluster/members.h"
 #include "daemon/cluster/raft_node.h"
 #include "daemon/context.h"
-#include "daemon/notify/holder_survey.h"
+#include "daemon/reach/member_survey.h"
 #include "daemon/view/view.h"
 
 struct notifications;
 
 struct notifications *notifications_new(const struct context *context, struct raft_node *raft,
                                         const struct members *members, struct storage *storage,
-                                        struct view_source *view, struct holder_survey *survey);
+                                        struct view_source *view, struct member_survey *survey);
 void notifications_free(struct notifications *notifications);
 
 /* Kills the running programs, which would delay a restart beyond the lease. The next leader repeats their

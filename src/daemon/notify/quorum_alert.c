@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/notify/notices.h"
 #include "base/backoff.h"
 #include "base/periods.h"
 #include "daemon/cluster/forward.h"
@@ -64,7 +65,7 @@ struct quorum_alert
     const struct members *members;
     struct storage *storage;
     struct view_source *view;
-    struct holder_survey *survey;
+    struct member_survey *survey;
     const char *notify_path;
     uint64_t next_poll_ms;
     uint64_t lost_ms; /* since when this node has had neither a quorum nor a leader, or 0 */
@@ -373,7 +374,10 @@ static void send_next_resolution(struct quorum_alert *alert, uint64_t now_ms)
 
 static void update_doubted_vips(struct quorum_alert *alert, uint64_t now_ms)
 {
-    const struct answered_owners answered = holder_survey_get_answered_owners(alert->survey);
+    const struct answered_owners answered = {
+        .of_exclusive = member_survey_find_members(alert->survey, MEMBER_EXCLUSIVE_VIPS_ANSWER),
+        .of_stateless = member_survey_find_members(alert->survey, MEMBER_STATELESS_VIPS_ANSWER),
+    };
     struct api_view view = view_make(alert->view, true);
     uint64_t vips[VIPS_MAX / 64];
 
@@ -566,8 +570,11 @@ void quorum_alert_poll(struct quorum_alert *alert)
     if (context->core == NULL || context->netlink == NULL) {
         return; /* A node that has not joined yet has no quorum to lose. */
     }
-    if (now_ms < alert->next_poll_ms || context->phase == PHASE_SHUTTING_DOWN ||
-        context_is_stopping(context)) {
+    if (context->phase == PHASE_SHUTTING_DOWN || context_is_stopping(context)) {
+        member_survey_want_vips(alert->survey, false);
+        return;
+    }
+    if (now_ms < alert->next_poll_ms) {
         return;
     }
     if (alert->next_poll_ms != 0 && now_ms >= alert->next_poll_ms + PAUSE_MS) {
@@ -594,9 +601,8 @@ void quorum_alert_poll(struct quorum_alert *alert)
     } else if (now_ms >= alert->lost_ms + ALERT_DELAY_MS) {
         announce_loss(alert, now_ms);
     }
-    if (alert->lost_ms != 0 && now_ms >= alert->lost_ms + SURVEY_DELAY_MS &&
-        table_has_receivers(view_get_stored_table(alert->view))) {
-        holder_survey_poll(alert->survey, view_get_stored_table(alert->view));
-    }
+    bool is_survey_due = alert->lost_ms != 0 && now_ms >= alert->lost_ms + SURVEY_DELAY_MS;
+    member_survey_want_vips(alert->survey,
+                            is_survey_due && table_has_receivers(view_get_stored_table(alert->view)));
     store_open_alerts(alert);
 }

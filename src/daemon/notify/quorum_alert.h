@@ -4,7 +4,7 @@
 /* Sends the notification that this node has no quorum, and later that it has one again. No leader can send
  * the first one, and no log can record it, so the node's own store notes which receivers await the second. */
 
-#include "daemon/notify/holder_survey.h"
+#include "daemon/reach/member_survey.h"
 #include "daemon/view/view.h"
 
 struct quorum_alert;
@@ -14,7 +14,7 @@ struct quorum_alert_deps
     const struct members *members;
     struct storage *storage;
     struct view_source *view;
-    struct holder_survey *survey;
+    struct member_survey *survey;
 };
 
 /* `notify_path` is the path of vipd-notify, and must outlive the module. */

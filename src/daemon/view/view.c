@@ -242,7 +242,7 @@ struct api_view view_make(struct view_source *r, bool local)
         .waits = describe_wait(r, &pair),
         .pair = pair,
         .unconnected = find_unconnected_members(r, r->context->table),
-        .running_hosts = host_survey_get_running_hosts(r->deps.host_survey),
+        .running_hosts = member_survey_find_members(r->deps.member_survey, MEMBER_HOST_RUNS),
         .holder = r->context->core,
         .is_election_overdue = is_election_overdue(r),
         .id = r->context->self,

@@ -26,7 +26,7 @@
 #include "daemon/programs/units.h"
 #include "daemon/services/backends_report.h"
 #include "daemon/services/datapath.h"
-#include "daemon/reach/host_survey.h"
+#include "daemon/reach/member_survey.h"
 #include "daemon/reach/prober.h"
 #include "daemon/vip/kernel.h"
 
@@ -43,7 +43,7 @@ struct view_deps
     const struct datagrams *datagrams;
     const struct packet_fence *fence;
     const struct prober *prober;
-    const struct host_survey *host_survey;
+    const struct member_survey *member_survey;
     const struct addresses *addresses;
     struct vip_routes *routes;
     const struct kernel *kernel;

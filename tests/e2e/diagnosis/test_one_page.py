@@ -102,6 +102,32 @@ def test_a_holder_whose_firewall_drops_everything_is_paged_although_it_answers_a
         eventually(lambda: list_messages(received), ["firing VipdNoQuorum"])
 
 
+@pytest.mark.release
+@pytest.mark.parametrize("lost_vips", [[], ["local"]], ids=["all move", "one cannot"])
+def test_a_node_that_is_cut_off_pages_only_for_the_stateless_vips_that_find_no_new_holder(lost_vips):
+    """The rule tells c who holds web. It asks nobody for local, because c is no candidate for that VIP."""
+    with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
+        cluster.add_vip(cluster.vip4(0), "--name", "web", "--stateless", "yes", "--prefer", "a=100,b=50")
+        for name in lost_vips:
+            cluster.add_vip(cluster.vip4(1), "--name", name, "--stateless", "yes", "--nodes", "a")
+        cluster["a"].vipctl("notify", "add", "ops", "--webhook", f"{WEB}/ops")
+        add_pager(cluster)
+
+        def list_messages_of_c(path):
+            messages = [json.loads(row["body"]) for row in received("http", path)]
+            return [message for message in messages if "node c has no quorum" in message["title"]]
+
+        def list_paged_vips():
+            return [message["alerts"][0]["annotations"]["vips"] for message in list_messages_of_c("/pager")]
+
+        stage = DaemonStage(cluster)
+        stage.play("partition c")
+        eventually(lambda: [message["severity"] for message in list_messages_of_c("/ops")], ["warning"])
+        stage.play("cut_power a")
+        eventually(list_paged_vips, lost_vips)
+        stays(list_paged_vips, lost_vips, until=after(6))
+
+
 def test_the_length_of_an_outage_before_a_takeover_is_an_upper_bound():
     with Cluster(3, CALM) as cluster:
         a = cluster.start().wait_formed()["a"]
