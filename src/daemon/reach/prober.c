@@ -19,13 +19,20 @@
 #define URGENT_PROBES_PER_TICK 48
 #define ROUTINE_PROBES_PER_TICK 4
 #define VIPS_SCANNED_PER_TICK 2048
+/*
+ * With so many VIPs, one tick sends the routine probes of ROUTINE_BATCH_TICKS. The kernel's ARP requests for
+ * them then come together too, and wake their owners less often.
+ */
+#define ROUTINE_BATCH_VIPS_MIN 512
+#define ROUTINE_BATCH_TICKS (1000 / REACH_TICK_MS)
 /* The most owners of unresponsive VIPs whose own addresses are probed at a time. */
 #define SUSPECT_OWNERS_MAX 8
 #define LINK_PROOF_TICKS 50 /* For this long, another node's reply shows that this node is not cut off. */
 
 _Static_assert(ECHO_PROBES_MAX >= (URGENT_PROBES_PER_TICK + ROUTINE_PROBES_PER_TICK + NODES_PROBED_PER_LINK +
                                    SUSPECT_OWNERS_MAX) *
-                                      (PROBE_TIMEOUT_TICKS + 1),
+                                          (PROBE_TIMEOUT_TICKS + 1) +
+                                      ROUTINE_PROBES_PER_TICK * ROUTINE_BATCH_TICKS,
                "no probe is overwritten before its timeout");
 _Static_assert(SUSPECT_OWNERS_MAX + 1 <= RESOLVE_LIST_MAX, "all silent addresses can be resolved again");
 
@@ -641,11 +648,18 @@ static void probe_urgent_vips(struct prober *prober)
 
 static void probe_routine_vips(struct prober *prober)
 {
-    int end = prober->context->table->vips_end;
+    const struct table *table = prober->context->table;
+    bool is_batched = table->n_vips >= ROUTINE_BATCH_VIPS_MIN && table->settings.announce_rate == 0;
+    int n_ticks = is_batched ? ROUTINE_BATCH_TICKS : 1;
+    int end = table->vips_end;
+    int max_scanned = MIN(end, n_ticks * VIPS_SCANNED_PER_TICK);
+    int max_probed = n_ticks * ROUTINE_PROBES_PER_TICK;
     int n_probed = 0;
 
-    for (int n_scanned = 0; n_scanned < MIN(end, VIPS_SCANNED_PER_TICK) && n_probed < ROUTINE_PROBES_PER_TICK;
-         n_scanned++) {
+    if (reach_round_get_current_tick(prober->round) % (uint32_t)n_ticks != 0) {
+        return;
+    }
+    for (int n_scanned = 0; n_scanned < max_scanned && n_probed < max_probed; n_scanned++) {
         prober->last_routine_vip = prober->last_routine_vip + 1 < end ? prober->last_routine_vip + 1 : 0;
         if (probe_vip_if_due(prober, prober->last_routine_vip)) {
             n_probed++;

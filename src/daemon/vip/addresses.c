@@ -14,6 +14,7 @@
 #define BATCH_BUDGET_MS 8          /* The loop waits at most this long for one batch. */
 #define RENEW_BATCH_INTERVAL_MS 20 /* time between two batches of lifetime renewals */
 #define RENEWALS_PER_LIFETIME 3
+#define RENEWAL_RESERVE_MIN_MS 4000
 #define LIFETIME_MIN_S 3
 #define LIFETIME_MARGIN_S 2
 /* A stateless VIP that no other node could take over stays up this long while vipd hangs. */
@@ -281,7 +282,13 @@ static uint32_t compute_base_lifetime_s(const struct addresses *addresses)
 
 static uint64_t compute_renewal_interval_ms(const struct addresses *addresses)
 {
-    return (uint64_t)compute_base_lifetime_s(addresses) * 1000 / RENEWALS_PER_LIFETIME;
+    uint64_t part_ms = (uint64_t)compute_base_lifetime_s(addresses) * 1000 / RENEWALS_PER_LIFETIME;
+
+    /* The last part of a long lifetime is reserve enough for a daemon that restarts or stalls. */
+    if (part_ms >= MAX(RENEWAL_RESERVE_MIN_MS, addresses->context->table->timing.promise_ms)) {
+        return (RENEWALS_PER_LIFETIME - 1) * part_ms;
+    }
+    return part_ms;
 }
 
 /*

@@ -44,6 +44,9 @@
 #define FIRST_DOUBT_MS 1000
 #define DOUBT_MS 15000    /* from one question for other hosts that have the VIP to the next ... */
 #define DOUBT_EACH_MS 100 /* ... but so long for each VIP: not more than ten a second */
+/* From this number on, the VIPs' frames at rest go out together. */
+#define BATCHED_VIPS_MIN 128
+#define BATCH_MS 1000 /* Switches limit the frames of a second, so they drop no more than without batches. */
 #define FOLLOW_UP_MS 2000 /* from the first follow-up to the second; each further interval is twice as long */
 #define RETRY_MS 1000 /* at the least, after an interface failed: it comes back with announce_again */
 #define SEND_BUFFER (4 * 1024 * 1024)
@@ -65,6 +68,7 @@ struct vip_entry
 {
     uint16_t key;
     bool queued;
+    bool has_doubted; /* The first question for other hosts has been sent. */
     bool users; /* they are asked next, from there on: */
     uint8_t n_users_asked; /* of the batch at `users_at` */
     uint32_t users_at;
@@ -391,6 +395,23 @@ static uint64_t early(uint16_t key, uint64_t ms)
     return ms - scatter(key, 0, ms / 4);
 }
 
+static bool is_batching(const struct announce *an)
+{
+    return an->stats.active >= BATCHED_VIPS_MIN && !arp_budget_is_limited(an->budget, uv_now(an->handles.loop));
+}
+
+/* Returns the loop time at which a periodic frame of the VIP is due again. Each frame wakes every node on the link, so those of many VIPs
+ * are advanced to common times. */
+static uint64_t schedule_periodic_frame(const struct announce *an, uint16_t key, uint64_t period_ms)
+{
+    uint64_t due_ms = uv_now(an->handles.loop) + early(key, period_ms);
+
+    if (is_batching(an) && period_ms >= 4 * BATCH_MS) {
+        due_ms -= due_ms % BATCH_MS;
+    }
+    return due_ms;
+}
+
 /* Unsolicited neighbour advertisements are fewer (RFC 4861, 7.2.6): switches that inspect them drop more. */
 static uint16_t burst_count(const struct vip_entry *vip)
 {
@@ -457,10 +478,11 @@ static void go_on(struct announce *an, uint16_t key, int parts)
         vip->left = (uint16_t)(vip->left > 0 ? vip->left - 1 : 0);
         bool may_users_take_long = arp_budget_is_limited(an->budget, now) && !is_crowded(an);
         vip->interrupt_ms = vip->left > 0 && may_users_take_long ? now + interval_of(an, key) : UINT64_MAX;
-        vip->refresh_ms = vip->burst.refresh_ms > 0 ? now + early(key, vip->burst.refresh_ms) : UINT64_MAX;
+        vip->refresh_ms = vip->burst.refresh_ms > 0 ? schedule_periodic_frame(an, key, vip->burst.refresh_ms) : UINT64_MAX;
     }
     if (parts & DOUBTS) {
-        vip->doubt_ms = now + early(key, MAX(doubt_ms, DOUBT_MS));
+        vip->doubt_ms = schedule_periodic_frame(an, key, MAX(doubt_ms, DOUBT_MS));
+        vip->has_doubted = true;
     }
     if (parts & ASKS_USERS) {
         vip->users = vip->users_at != 0 || vip->n_users_asked != 0;
@@ -499,7 +521,9 @@ static int find_due_parts(const struct vip_entry *vip, uint64_t now_ms)
 /* Puts the key into the ring if some of `parts` have to wait for the budget. Returns the other parts. */
 static int defer_parts(struct announce *an, uint16_t key, int parts)
 {
-    int deferred = parts & (an->budget->rate > 0 ? FOLLOWS_UP : FOLLOWS_UP | DOUBTS);
+    /* The first questions of many VIPs are all due at once, and none may crowd out a follow-up. */
+    bool joins_batch = is_batching(an) && entry_of(an, key)->has_doubted && an->waiting.n == 0;
+    int deferred = parts & (an->budget->rate > 0 || joins_batch ? FOLLOWS_UP : FOLLOWS_UP | DOUBTS);
 
     if (deferred != 0 && !bitset_test(an->waiting.members, key)) {
         bitset_assign(an->waiting.members, key, true);
