@@ -225,7 +225,7 @@ int addr_compare(const struct addr *a, const struct addr *b)
 
 bool addr_equal(const struct addr *a, const struct addr *b)
 {
-    return addr_compare(a, b) == 0;
+    return a->family == b->family && memcmp(a->bytes, b->bytes, sizeof(a->bytes)) == 0; /* The compiler inlines a test for equality. */
 }
 
 bool prefix_contains(const struct prefix *prefix, const struct addr *addr)

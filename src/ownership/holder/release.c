@@ -48,8 +48,9 @@ static bool may_take_time(const struct core *core, unsigned slot, time_ns now)
 /* Returns whether a VIP that has moved away still answers on this node, and may go on doing so. */
 static bool still_answers(const struct core *core, unsigned slot, time_ns now)
 {
-    return may_take_time(core, slot, now) && bit_get(core->agent.present, slot) &&
-           !bit_get(core->agent.late, slot) && core_took(core, (int)slot);
+    /* The bits come first, because a drain asks this again and again for all VIPs that have gone. */
+    return bit_get(core->agent.present, slot) && !bit_get(core->agent.late, slot) &&
+           may_take_time(core, slot, now) && core_took(core, (int)slot);
 }
 
 static enum release_stage get_stage(const struct core *core, unsigned slot, time_ns now)
