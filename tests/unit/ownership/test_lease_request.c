@@ -224,6 +224,7 @@ static void set_stateless(struct bed *bed, int vip, bool is_stateless)
 {
     bed->table->vips[vip].settings.stateless = is_stateless;
     lease_request_table_changed(bed->core);
+    pace_update_relaxing(bed->core, bed->now);
 }
 
 static void test_the_owner_of_an_exclusive_vip_is_patient(void **state)
