@@ -2,6 +2,7 @@
 
 import textwrap
 
+import drain
 import idle
 import plot
 import tables
@@ -302,7 +303,7 @@ def services_table(rows):
 
 
 TABLES = {"idle": idle.make_table, "outage": outage_table, "growth": growth_table, "split-brain": split_brain_table,
-          "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table,
+          "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table, "drain": drain.make_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
           "ipvs": services_table, "troubles": troubles_table, "pair": pair_table, "connections": connections_table, "kept": kept_table,
           "instructions": instructions_table, "refused": refused_table, "stateless": stateless_table,

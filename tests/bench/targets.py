@@ -2,6 +2,7 @@
 
 import math
 
+import drain
 import idle
 import instructions
 import kept
@@ -108,7 +109,7 @@ def compare_with_last_release(rows):
     ]
 
 
-COMPARISONS = {"idle": idle.compare, "kubernetes": kubernetes.compare, "stateless": stateless.compare,
+COMPARISONS = {"idle": idle.compare, "kubernetes": kubernetes.compare, "stateless": stateless.compare, "drain": drain.compare,
                "outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
                "growth": compare_sizes, "ipvs": compare_instructions, "connections": compare_survivors,
                "bgp": compare_routed_outages, "routes": compare_route_changes,
