@@ -473,6 +473,23 @@ static __always_inline bool flow_must_end(struct work *work, const struct servic
             service->flags & SERVICE_RESETTING || !is_client_allowed(work, service));
 }
 
+/*
+ * Returns whether a new connection from the same port may go on with an existing flow. A flow in a mode that
+ * its backend no longer has may never have worked.
+ */
+static __always_inline bool may_reuse_flow(const struct flow_value *flow, const struct backend_value *backend)
+{
+    __u16 needed = BACKEND_ACCEPTS_NEW;
+
+    if (flow->kind == FLOW_LINK || flow->kind == FLOW_TRANSIT) {
+        needed |= BACKEND_LINK;
+    } else if (flow->kind == FLOW_DNAT) {
+        needed |= BACKEND_DNAT;
+    }
+    return (backend->flags & needed) == needed &&
+           !(flow_get_flags(flow) & (FLOW_RESET | FLOW_FIN_CLIENT | FLOW_FIN_BACKEND));
+}
+
 /* Drops the packet and reports its sequence numbers to the daemon, which then resets both ends. */
 static __always_inline int request_flow_reset(struct __sk_buff *skb, struct work *work,
                                               struct flow_value *flow)
@@ -632,9 +649,7 @@ static __always_inline int forward_to_backend(struct __sk_buff *skb, struct work
         begins = begins || (work->packet.protocol == IPPROTO_UDP &&
                             work->now_s >= work->flow.seen_s + BALANCE_IDLE_UDP_S);
         backend = bpf_map_lookup_elem(&backends, &work->flow.backend);
-        if (!backend || (begins ? !(backend->flags & BACKEND_ACCEPTS_NEW) ||
-                                      flow_get_flags(flow) & (FLOW_RESET | FLOW_FIN_CLIENT | FLOW_FIN_BACKEND)
-                                : flow_must_end(work, service, backend))) {
+        if (!backend || (begins ? !may_reuse_flow(flow, backend) : flow_must_end(work, service, backend))) {
             if (!begins && work->packet.protocol == IPPROTO_TCP) {
                 return request_flow_reset(skb, work, flow);
             }

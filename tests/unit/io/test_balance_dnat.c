@@ -104,6 +104,26 @@ static void test_connection_outlives_a_change_of_mode_but_not_the_lease(void **s
     assert_false(bed_wait_readable(fd, SILENCE_MS));
 }
 
+static void test_new_connection_does_not_inherit_the_mode_of_a_failed_one(void **state)
+{
+    static const uint16_t CLIENT_PORT = 4711;
+
+    switch_to_dnat_mode();
+    change_backend_routes("del");
+    int failed = bed_start_connection(CLIENT, CLIENTS[0], CLIENT_PORT, VIP4, 80);
+    assert_false(bed_wait_readable(failed, SILENCE_MS));
+    (void)close(failed);
+
+    reset_service_definitions();
+    apply_services();
+    AUTO_CLOSE int fd = bed_start_connection(CLIENT, CLIENTS[0], CLIENT_PORT, VIP4, 80);
+    struct bed_peer peer = bed_wait_until_server_receives_client(false, WAIT_TIMEOUT_MS);
+    AUTO_CLOSE int server = peer.fd;
+    assert_in_range(peer.host, FIRST_BACKEND, SECOND_BACKEND);
+    assert_string_equal(strtok(peer.sees, " "), VIP4);
+    assert_true(bed_transfer_byte(fd, server));
+}
+
 static void test_failed_backend_is_reset_at_both_ends(void **state)
 {
     switch_to_dnat_mode();
@@ -204,6 +224,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WIRE_TEST(test_backend_sees_each_client_that_it_reaches_through_the_owner),
         WIRE_TEST(test_connection_outlives_a_change_of_mode_but_not_the_lease),
+        WIRE_TEST(test_new_connection_does_not_inherit_the_mode_of_a_failed_one),
         WIRE_TEST(test_failed_backend_is_reset_at_both_ends),
         WIRE_TEST(test_fragments_and_icmp_errors_pass_in_both_directions),
         WIRE_TEST(test_client_can_reuse_its_port_for_the_backend_itself),
