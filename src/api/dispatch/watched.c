@@ -172,7 +172,7 @@ static struct harm judge_clients(const struct api_call *call, int slot)
         }
     }
     return (struct harm){HARM_SUSPECTED, service->name,
-                         api_format(call, "the clients of service %s have stopped coming", service->name)};
+                         api_format(call, "most clients of service %s no longer get through", service->name)};
 }
 
 /* Returns `scan` after filling it, or NULL if so few VIPs are watched that it would cost more than it saves.

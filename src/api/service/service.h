@@ -43,7 +43,7 @@ struct api_service_report
     uint64_t created; /* the log index that created the service, which identifies it */
     uint64_t changed; /* log index of the service's definition when the node last counted connections */
     uint64_t checked; /* log index of the service's definition that the node's health checks use */
-    uint64_t used;    /* log index of the last definition under which a client has connected */
+    uint64_t used;    /* log index of the last definition under which clients have kept coming */
     bool is_busy;     /* true if clients keep connecting */
     bool is_standby;  /* true if another node forwards the service, so that the verdicts affect no client */
     /* true if the node only runs a backend. It lists no backends, and `changed` is the definition that it has

@@ -13,9 +13,6 @@
 #define UNANSWERED_WINDOW_MS 60000u /* A connection without a reply counts as open for this long. */
 /* Unanswered connections are reported if they are at least 1/UNANSWERED_SHARE of the recent connections. */
 #define UNANSWERED_SHARE 3
-/* A service is busy when clients have connected for BUSY_AFTER_MS, with no pause of BUSY_PAUSE_MS. */
-#define BUSY_AFTER_MS 5000
-#define BUSY_PAUSE_MS 2000
 /* A new node has loaded its programs, and has a lease, by this time after its admission. */
 #define JOIN_MS 3000
 #define RESTING_PAUSE_MS 1000u /* the longest pause between two checks of a resting backend */
@@ -805,22 +802,6 @@ static void update_silence(struct checked_backend *backend, const struct balance
     publish_silence(backend);
 }
 
-/* The clients have come since a count under the definition with the log index `index`. */
-static void note_new_clients(struct service_status *status, uint64_t index, uint64_t now_ms)
-{
-    if (now_ms >= status->last_client_ms + BUSY_PAUSE_MS) {
-        status->busy_since_ms = now_ms;
-    }
-    status->last_client_ms = now_ms;
-    status->used_index = MAX(status->used_index, index);
-}
-
-bool backends_is_service_busy(const struct service_status *status)
-{
-    return status->last_client_ms >= status->busy_since_ms + BUSY_AFTER_MS &&
-           daemon_now_ms() < status->last_client_ms + BUSY_PAUSE_MS;
-}
-
 void backends_store_flow_counts(struct backends *backends, const struct balance_count *count, uint64_t index)
 {
     struct checked_service *checked = &backends->services[count->service];
@@ -840,9 +821,7 @@ void backends_store_flow_counts(struct backends *backends, const struct balance_
     uint64_t n_new_flows = MAX(count->total, status->traffic.flows) - status->traffic.flows;
     status->flows_per_s =
         status->is_counted && elapsed_ms > 0 ? (uint32_t)(n_new_flows * 1000 / elapsed_ms) : 0;
-    if (n_new_flows > 0) {
-        note_new_clients(&checked->status, backend->counted_index, now_ms);
-    }
+    client_rate_record(&checked->status.clients, n_new_flows, backend->counted_index, now_ms);
     backend->counted_index = checked->status.counted_index;
     status->n_open = count->open;
     update_silence(backend, count);

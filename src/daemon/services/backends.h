@@ -10,6 +10,7 @@
 #include "daemon/context.h"
 #include "daemon/services/backend_health.h"
 #include "daemon/services/backend_silence.h"
+#include "daemon/services/client_rate.h"
 #include "daemon/services/datapath.h"
 #include "table/service/service_pool.h"
 
@@ -36,10 +37,8 @@ struct service_status
     uint64_t created_index; /* 0 if this node does not check the service */
     uint64_t changed_index; /* log index of the service's definition that is being checked */
     uint64_t counted_index; /* log index of the definition in force when the flows were last counted */
-    uint64_t used_index;    /* log index of the last definition under which a client has connected */
-    uint64_t last_client_ms;
-    uint64_t busy_since_ms; /* since when clients have connected without a pause */
-    bool is_standby;        /* Another node forwards the service, or did so last. */
+    struct client_rate clients;
+    bool is_standby; /* Another node forwards the service, or did so last. */
     uint8_t n_backends;
 };
 
@@ -66,9 +65,6 @@ bool backends_is_host_joining(const struct backends *backends, int service, cons
 
 /* Stores the flow counts of one backend. `index` is the last applied log index when the counting began. */
 void backends_store_flow_counts(struct backends *backends, const struct balance_count *count, uint64_t index);
-
-/* Returns whether clients keep connecting to the service, so that a pause would mean something. */
-bool backends_is_service_busy(const struct service_status *status);
 
 /* Gives one of the service's silent backends a trial connection, if that is due. */
 void backends_offer_trial(struct backends *backends, int slot);

@@ -137,8 +137,8 @@ static void fill_service_report(const struct backends_report *report, int slot,
     }
     ret->created = status->created_index;
     ret->checked = status->changed_index;
-    ret->used = status->used_index;
-    ret->is_busy = backends_is_service_busy(status);
+    ret->used = status->clients.used_index;
+    ret->is_busy = client_rate_is_busy(&status->clients, daemon_now_ms());
     ret->is_standby = status->is_standby;
     /*
      * `changed` is the log index of the service's definition with which the kernel forwards and the flows

@@ -10,7 +10,7 @@ import threading
 import kernel
 import pytest
 
-from cluster import CONFLICT, PATIENCE_S, TIMED_OUT, VIPCTL, Cluster
+from cluster import CONFLICT, PATIENCE_S, TIMED_OUT, VIPCTL, Cluster, ip
 from service_probes import serve_folder
 from waits import after, eventually, stays, wait_listening
 
@@ -44,8 +44,8 @@ def write_document(cluster, backend_port=PORT, check_port=PORT, port=80, more=""
     return path
 
 
-def is_served(cluster):
-    with contextlib.suppress(OSError), kernel.inside(cluster.client, lambda: socket.create_connection((WEB, 80), 1)):
+def is_served(cluster, source=""):
+    with contextlib.suppress(OSError), kernel.inside(cluster.client, lambda: socket.create_connection((WEB, 80), 1, (source, 0))):
         return True
     return False
 
@@ -101,12 +101,12 @@ def test_a_wrong_check_is_undone_and_a_right_change_stays():
 
 
 @contextlib.contextmanager
-def keep_clients_coming(cluster):
+def keep_clients_coming(cluster, pause_s=0.2, source=""):
     stopped = threading.Event()
 
     def ask():
-        while not stopped.wait(0.2):
-            is_served(cluster)
+        while not stopped.wait(pause_s):
+            is_served(cluster, source)
 
     thread = threading.Thread(target=ask)
     thread.start()
@@ -134,7 +134,7 @@ def test_a_change_that_shuts_the_clients_out_is_undone(right, wrong):
 
         path.write_text(text.replace(right, wrong))
         error = fail(a, "apply", "--prune", "-f", path, "--undo")
-        assert error["cause"] == "undone" and "have stopped coming" in error["error"]
+        assert error["cause"] == "undone" and "no longer get through" in error["error"]
         assert is_served(cluster)
 
 
@@ -193,3 +193,21 @@ def test_a_later_change_is_never_undone():
         a.vipctl("vip", "set", "web", "--prefer", "a=7")
         later = a.vipctl("export")["text"]
         stays(lambda: a.vipctl("export")["text"], later, until=after(LONGER_THAN_AN_UNDO_S), every=0.2)
+
+
+@pytest.mark.release
+def test_one_remaining_client_does_not_hide_that_the_others_are_shut_out():
+    remaining = "10.77.0.251"
+    with start_site(1) as cluster, keep_clients_coming(cluster, pause_s=0.02):
+        (a,) = cluster
+        ip("-n", cluster.client, "address", "add", f"{remaining}/16", "dev", "eth0")
+        path = write_document(cluster)
+        text = path.read_text()
+        with keep_clients_coming(cluster, pause_s=0.7, source=remaining):
+            for allowed in ("[10.77.0.0/16]", "all"):  # That takes long enough for the service to count as busy.
+                path.write_text(text.replace("allow: all", f"allow: {allowed}"))
+                a.vipctl("apply", "-f", path, "--undo")
+
+            path.write_text(text.replace("allow: all", f"allow: [{remaining}/32]"))
+            assert fail(a, "apply", "-f", path, "--undo")["cause"] == "undone"
+        assert is_served(cluster)
