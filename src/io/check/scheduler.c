@@ -199,14 +199,35 @@ static void on_shared_result(uv_timer_t *timer)
 }
 
 /* Runs that follow each other closely would make a check reach its verdict too soon. */
+static bool can_use_run(const struct scheduled_check *check, const struct scheduled_check *runner)
+{
+    return check->state == SCHEDULE_IDLE && check->interval_ms == runner->interval_ms &&
+           runner->start_ms >= check->start_ms + check->interval_ms / 2 &&
+           has_job(check, &runner->backend, &runner->spec);
+}
+
+/* Returns whether an equal check is running, whose result this one will get. */
+static bool awaits_shared_result(const struct scheduled_check *check)
+{
+    const struct scheduled_check *other;
+
+    if (!check->is_shared) {
+        return false;
+    }
+    LIST_FOREACH(other, &check->scheduler->by_backend[get_bucket(&check->backend)], in_bucket) {
+        if (other->state == SCHEDULE_RUNNING && can_use_run(check, other)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void share_result(const struct scheduled_check *check, const struct check_result *result)
 {
     struct scheduled_check *other;
 
     LIST_FOREACH(other, &check->scheduler->by_backend[get_bucket(&check->backend)], in_bucket) {
-        if (other->state != SCHEDULE_IDLE || other->interval_ms != check->interval_ms ||
-            check->start_ms < other->start_ms + check->interval_ms / 2 ||
-            !has_job(other, &check->backend, &check->spec)) {
+        if (!can_use_run(other, check)) {
             continue;
         }
         other->start_ms = check->start_ms;
@@ -305,7 +326,9 @@ static void on_due(uv_timer_t *timer)
     case SCHEDULE_STOPPED:
         abort(); /* The timer of a stopped check does not run. */
     case SCHEDULE_IDLE:
-        start_or_queue_run(check);
+        if (!awaits_shared_result(check)) {
+            start_or_queue_run(check);
+        }
         break;
     case SCHEDULE_QUEUED:
         request_queue_scan(check->scheduler);

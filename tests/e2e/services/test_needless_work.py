@@ -7,6 +7,7 @@ import time
 
 import kernel
 from cluster import CALM, Cluster
+from stories import DaemonStage
 from waits import eventually
 
 VIP = "10.77.1.1"
@@ -39,6 +40,8 @@ def test_equal_checks_of_a_backend_run_once_and_reach_every_service():
                 node.vipctl("service", "add", name, "--allow", "all", "--vip", "web", "--port", port, "--to", f"{node.ip4}:8080",
                             "--every", f"{EVERY_S * 1000:.0f}ms")  # fmt: skip
             eventually(list_states, {"up"})
+            eventually(count_runs_in_an_interval, lambda n_runs: n_runs < 2, every=0.01)
+            DaemonStage(cluster).play("stall a 1")  # After it, all checks are due in the same turn.
             eventually(count_runs_in_an_interval, lambda n_runs: n_runs < 2, every=0.01)
         eventually(list_states, {"down"})
 
