@@ -1,5 +1,18 @@
 /* Part of balance.bpf.c: handles replies from backends to clients. */
 
+static __always_inline bool is_vip_of_origin(const struct origin *origin, const __u64 addr[2])
+{
+    return origin->vip[0] == addr[0] && origin->vip[1] == addr[1];
+}
+
+static __always_inline bool has_lease_for_origin(struct work *work, const struct origin *origin)
+{
+    work->vip.family = work->packet.family;
+    work->vip.addr[0] = origin->vip[0];
+    work->vip.addr[1] = origin->vip[1];
+    return is_lease_running(work);
+}
+
 /*
  * Builds the key of the flow that a backend's reply belongs to, in work->reply. The key is the tuple of the
  * packets that the client sends to the VIP.

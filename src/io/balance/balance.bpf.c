@@ -404,8 +404,11 @@ int vipd_balance_out(struct __sk_buff *skb)
     bool ipv6 = skb->protocol == bpf_htons(ETH_P_IPV6);
     if (!setting ||
         !(skb->ingress_ifindex || setting->local_ports || setting->has_direct || (ipv6 && setting->ports6)) ||
-        !read_ip_header(skb, work) || !read_ports(skb, work)) {
+        !read_ip_header(skb, work)) {
         return TC_ACT_UNSPEC;
+    }
+    if (!read_ports(skb, work)) {
+        return translate_outgoing_icmp_error(skb, work, setting);
     }
     work->changes = setting->changes;
     store_fragment_ports(work);
@@ -421,19 +424,15 @@ int vipd_balance_out(struct __sk_buff *skb)
         return TC_ACT_UNSPEC;
     }
     struct origin *origin = bpf_map_lookup_elem(&replies, &work->packet);
-    if (!origin || (origin->vip[0] == work->packet.target[0] && origin->vip[1] == work->packet.target[1])) {
+    if (!origin || is_vip_of_origin(origin, work->packet.target)) {
         return TC_ACT_UNSPEC; /* The packet belongs to no flow, or is a NAT reply to a VIP on another node. */
     }
     /*
      * The entry leaves the packet's source address unchanged only if it belongs to a health check; see
      * balance_redirect_health_check().
      */
-    bool is_health_check =
-        origin->vip[0] == work->packet.source[0] && origin->vip[1] == work->packet.source[1];
-    work->vip.family = work->packet.family;
-    work->vip.addr[0] = origin->vip[0];
-    work->vip.addr[1] = origin->vip[1];
-    bool has_lease = is_lease_running(work);
+    bool is_health_check = is_vip_of_origin(origin, work->packet.source);
+    bool has_lease = has_lease_for_origin(work, origin);
     if (!is_health_check && !has_lease) {
         return TC_ACT_SHOT;
     }

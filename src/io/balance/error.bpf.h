@@ -140,12 +140,7 @@ static __always_inline int forward_icmp_error_to_backend(struct __sk_buff *skb, 
     return redirect_by_route(skb, ifindex);
 }
 
-/*
- * Handles an ICMP error about a packet that was sent to a backend: forwards the error to the flow's client.
- */
-static __always_inline int forward_icmp_error_to_client(struct __sk_buff *skb, struct work *work,
-                                                        const struct origin *origin, __u32 offset,
-                                                        __u32 ifindex)
+static __always_inline void prepare_icmp_error_for_client(struct work *work, const struct origin *origin)
 {
     work->inner_next.source[0] = origin->vip[0];
     work->inner_next.source[1] = origin->vip[1];
@@ -155,6 +150,16 @@ static __always_inline int forward_icmp_error_to_client(struct __sk_buff *skb, s
     work->inner_next.target_port = origin->client_port;
     work->next.source[0] = origin->vip[0];
     work->next.source[1] = origin->vip[1];
+}
+
+/*
+ * Handles an ICMP error about a packet that was sent to a backend: forwards the error to the flow's client.
+ */
+static __always_inline int forward_icmp_error_to_client(struct __sk_buff *skb, struct work *work,
+                                                        const struct origin *origin, __u32 offset,
+                                                        __u32 ifindex)
+{
+    prepare_icmp_error_for_client(work, origin);
     if (!decrement_ttl(skb, work) || rewrite_icmp_error(skb, work, offset) != 0) {
         return drop_packet(COUNT_UNREADABLE);
     }
@@ -196,4 +201,33 @@ static __always_inline int handle_icmp_packet(struct __sk_buff *skb, struct work
 static __always_inline bool is_icmp_packet(const struct work *work)
 {
     return work->packet.protocol == (work->packet.family == 4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
+}
+
+/* Translates an ICMP error that leaves this host, if it concerns a flow of a backend on or behind this host.
+ * The client would ignore an error that names the backend's address instead of the VIP. */
+static __always_inline int translate_outgoing_icmp_error(struct __sk_buff *skb, struct work *work,
+                                                         const struct balance_settings *setting)
+{
+    const __u32 offset = work->transport + ICMP_HEADER_SIZE;
+    if (!is_icmp_packet(work) || !work->has_transport ||
+        bpf_skb_load_bytes(skb, work->transport, work->mac, 1) != 0 ||
+        !is_icmp_error_type(work, work->mac[0]) || !read_quoted_packet(skb, work, offset) ||
+        !(setting->local_ports & BALANCE_PORT_BIT(work->inner.source_port))) {
+        return TC_ACT_UNSPEC;
+    }
+    const struct origin *origin = bpf_map_lookup_elem(&replies, &work->inner);
+    if (!origin || is_vip_of_origin(origin, work->inner.source) ||
+        is_vip_of_origin(origin, work->inner.target)) {
+        return TC_ACT_UNSPEC; /* The error concerns no flow, a health check, or a flow with SNAT. */
+    }
+    if (!has_lease_for_origin(work, origin)) {
+        return TC_ACT_SHOT;
+    }
+    work->next = work->packet;
+    work->inner_next = work->inner;
+    prepare_icmp_error_for_client(work, origin);
+    if (rewrite_icmp_error(skb, work, offset) != 0) {
+        return drop_packet(COUNT_UNREADABLE);
+    }
+    return TC_ACT_UNSPEC;
 }

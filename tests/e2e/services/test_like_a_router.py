@@ -8,8 +8,8 @@ import os
 
 import kernel
 import pytest
-from cluster import PATIENCE_S, wait_until
-from drawn_networks import PORT, UPLINK, VIP, Network, Plan
+from cluster import PATIENCE_S, ip_batch, wait_until
+from drawn_networks import FAMILIES, PORT, UPLINK, VIP, Network, Plan
 from echo_traffic import RESEND_S, ROUNDS, Probe, Traffic, list_probes, open_socket
 from seeds import RUN_SEED
 from stories import DaemonStage
@@ -88,3 +88,15 @@ def test_the_flows_of_a_backends_neighbour_do_not_make_it_look_hung():
             service.wait_for(probes, RESEND_S)
             DaemonStage(network).play("stall a 2")  # The daemon then judges the backends before it has probed their routes twice.
             wait_until(are_all_delivered, "every flow of the neighbour is delivered")
+
+
+@pytest.mark.parametrize("kept", ["a", "b"], ids=["owner", "other-node"])
+def test_a_client_learns_the_mtu_of_a_container_from_the_backends_node(kept):
+    """The node's kernel sends the ICMP error here, because only the link to the container is too narrow."""
+    with Network(PLANS["published-ports"]) as network, Traffic(network) as service:
+        ip_batch(["link set pods mtu 1400"], network[kept].netns)
+        network.backends = [{4: network[kept].ip4, 6: network[kept].ip6}]
+        network.forward_by_service()
+        probes = [Probe("near", family, "udp", 1450, True) for family in FAMILIES]
+        service.begin_round(probes)
+        assert not service.wait_for(probes, SERVICE_PATIENCE_S)
