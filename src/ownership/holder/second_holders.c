@@ -37,7 +37,9 @@ static bool may_have_been_replaced(const struct core *core, time_ns now)
     }
     FOR_BITS(voter, core->table->voters & core->link.servers) {
         if (voter != core->slot && core->table->nodes[voter].status == NODE_ADMITTED) {
-            heard = MAX(heard, core->voted ? core->hearing[voter].heard : core->replies.replied_at[voter]);
+            time_ns heard_at =
+                core->voted ? link_reports_get_heard_at(core, voter) : core->replies.replied_at[voter];
+            heard = MAX(heard, heard_at);
             is_relaxed |= core->hearing[core->voted ? voter : core->slot].last.stateless.is_relaxed;
         }
     }

@@ -480,6 +480,26 @@ static void test_a_successor_counts_the_silence_from_the_last_repeat(void **stat
     bed_close(bed);
 }
 
+static void test_an_owner_that_hears_repeats_suspects_no_second_holder(void **state)
+{
+    struct bed *bed = open_cluster(2);
+
+    bed_move(bed, OTHER_VIP, 0);
+    receive_heartbeats(bed);
+    time_ns suspected_at = core_get_second_holder_time(bed->core);
+    const struct heartbeat beat = make_heartbeat(bed, OWNER);
+    for (int i = 0; i < 4; i++) {
+        bed_hear(bed, &beat);
+        bed->now += bed->table->timing.interval_ms * MS;
+    }
+    assert_int_equal(core_get_second_holder_time(bed->core), suspected_at);
+
+    bed->now += 25 * MS;
+    bed_step(bed, (struct event){.type = EV_TIMER});
+    assert_int_equal(core_get_second_holder_time(bed->core), bed->now);
+    bed_close(bed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -493,6 +513,7 @@ int main(void)
         cmocka_unit_test(test_a_node_without_vips_repeats_nothing),
         cmocka_unit_test(test_a_vip_that_waits_for_the_lease_keeps_heartbeats_brisk),
         cmocka_unit_test(test_a_successor_counts_the_silence_from_the_last_repeat),
+        cmocka_unit_test(test_an_owner_that_hears_repeats_suspects_no_second_holder),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -142,6 +142,11 @@ time_ns link_reports_get_patience(const struct core *core, bool is_relaxed)
     return MISSED_HEARTBEATS * interval + HEARTBEAT_JITTER_NS;
 }
 
+time_ns link_reports_get_heard_at(const struct core *core, int node)
+{
+    return MAX(core->hearing[node].heard, core->link_reports.repeated_at[node]);
+}
+
 static void update_heard_nodes(struct core *core, time_ns now, struct actions *actions)
 {
     uint64_t heard = 0;
@@ -150,7 +155,7 @@ static void update_heard_nodes(struct core *core, time_ns now, struct actions *a
         const struct hearing *hearing = &core->hearing[node];
         /* After a pause of this node, the heartbeats of a node that was heard may be waiting. */
         time_ns since = in_set(core->link_reports.heard, node) ? hearing->since : 0;
-        time_ns heard_at = MAX(hearing->heard, core->link_reports.repeated_at[node]);
+        time_ns heard_at = link_reports_get_heard_at(core, node);
         time_ns overdue_at =
             MAX(heard_at, since) + link_reports_get_patience(core, hearing->last.stateless.is_relaxed);
 

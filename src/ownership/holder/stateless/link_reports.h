@@ -27,6 +27,9 @@ bool link_reports_has_slot(const struct slot_set *set, unsigned vip);
 /* Returns the time after which a node's heartbeats are overdue. `is_relaxed` is as in its last report. */
 time_ns link_reports_get_patience(const struct core *core, bool is_relaxed);
 
+/* Returns when the last heartbeat of `node` has arrived, or a repeat of it. */
+time_ns link_reports_get_heard_at(const struct core *core, int node);
+
 /* Returns whether the heartbeats of `node` arrive, and have a report. `node` may be SLOT_NONE. */
 bool link_reports_is_heard(const struct core *core, int node);
 
