@@ -193,7 +193,7 @@ void raft_node_arm_timer(struct raft_node *node)
          * The timer is delayed so that Raft's heartbeats can share a wake-up with the lease heartbeats.
          * raft_node_tick_if_due() then sends them.
          */
-        delay_ms += (node->context->core != NULL ? core_get_interval_ms(node->context->core) : 0) / 2;
+        delay_ms += node->context->core != NULL ? core_get_interval_ms(node->context->core) : 0;
     }
     timer_start(&node->timer, tick_raft, MIN(delay_ms, TIMER_MAX_MS));
 }
