@@ -188,6 +188,10 @@ bool document_text_complaint(const char *text, size_t len, bool quoted, char ret
     uint32_t code = 0;
 
     for (const char *at = text; at < text + len;) {
+        if (*at >= ' ' && *at <= '~') {
+            at++;
+            continue;
+        }
         const char *next = at + utf8_decode_char(at, &code);
 
         if (utf8_is_invisible(code) && code != 0x200c && code != 0x200d) {
