@@ -5,14 +5,13 @@ import pathlib
 import shutil
 import signal
 import sys
-import time
 
 import pytest
 
 import browser as chromium
 import scenes
 from cluster import CALM, VIPCTL, Cluster, run
-from waits import eventually, wait_listening
+from waits import after, eventually, wait_listening
 from web_page import assert_no_browser_errors, click_element, get_element_text, needs_browser, open_page, wait_element_shows
 from witness import spawn
 
@@ -58,7 +57,7 @@ def cluster():
         a.vipctl("vip", "add", cluster.vip4(4), "--name", "proxy", "--nodes", "c", "--stateless", "yes", "--wait")
         eventually(lambda: all(vip["reached"] for vip in a.rows("vip", "list")))
         cluster["b"].kill()
-        eventually(lambda: a.rows("vip", "list")[0], has_been_down_long_enough, every=0.1)
+        wait_for_long_outage(a)
         a.vipctl("undrain", "a")
         eventually(lambda: list_outages(a), what="the outage is recorded", every=0.1)
         a.vipctl("vip", "add", cluster.vip4(3), "--name", "cache", "--nodes", "a", "--require", "app", "--wait")
@@ -73,8 +72,15 @@ def web(cluster):
         yield web
 
 
-def has_been_down_long_enough(vip):
-    return vip["state"] in ("unheld", "unknown") and time.time() * 1000 - vip["state_since_ms"] > RECORDED_OUTAGE_MS
+def wait_for_long_outage(node):
+    """It measures the time itself, because a new state has the time of the last move until the node has logged it."""
+
+    def is_down():
+        return node.rows("vip", "list")[0]["state"] in ("unheld", "unknown")
+
+    eventually(is_down, every=0.1)
+    is_long = after(RECORDED_OUTAGE_MS / 1000)
+    eventually(lambda: is_long() and is_down(), every=0.1)
 
 
 def list_outages(node, *options):
@@ -109,7 +115,7 @@ def test_dialog_omits_the_outage_of_another_vip(chrome):
         eventually(lambda: a.rows("vip", "list")[0]["reached"])
         for name in "bc":
             cluster[name].kill()
-        eventually(lambda: a.rows("vip", "list")[0], has_been_down_long_enough, every=0.1)
+        wait_for_long_outage(a)
         cluster.start("b", "c").wait_formed()
         outage, *_ = eventually(lambda: list_outages(a))
         cluster.add_vip(cluster.vip4(2), "--name", "new")
