@@ -41,6 +41,10 @@ static void send_echoes(struct isolation *isolation, const struct context *conte
     if (isolation->n_missed > UNANSWERED_MAX) {
         isolation->n_owed_replies = OWED_REPLIES;
     }
+    /* The leader learns of such a silence only when the node is back, and then it has usually ended. */
+    if (!isolation->was_lost_before && !core_has_quorum(context->core, daemon_now())) {
+        isolation->n_missed = (uint8_t)MIN(isolation->n_missed, UNANSWERED_MAX + 1);
+    }
     if (n_gateways == 0) {
         isolation->has_replied = false;
     }

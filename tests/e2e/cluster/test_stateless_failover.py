@@ -185,6 +185,19 @@ def test_connections_of_both_nodes_outlive_a_needless_failover_in_a_pair():
 
 
 @pytest.mark.short_lease
+def test_an_owner_that_has_missed_its_gateway_only_while_it_was_cut_off_keeps_its_vip():
+    with start_pair(f"{VIP}/16") as pair:
+        a, b = pair
+        a.carry(False)
+        eventually(lambda: b.has(VIP))
+        DaemonStage(pair).play("wait 3")
+        a.carry(True)
+        eventually(lambda: (a.has(VIP), b.has(VIP)), (True, False))
+        pair.wait_formed()
+        stays(lambda: pair.vip(VIP)["owner"], "a", until=after(1))
+
+
+@pytest.mark.short_lease
 def test_the_hooks_of_the_node_that_stays_run_last_after_a_needless_failover():
     """The hooks tell a registry where the VIP is. Those of b are slow, so they outlast its time as a holder."""
     with start_pair(f"{VIP}/16") as pair:
