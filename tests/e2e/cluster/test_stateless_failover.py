@@ -225,6 +225,7 @@ def test_a_returning_owner_resets_no_connection_of_the_other_node():
         a.carry(False)
         eventually(lambda: list_vips_sent_to(pair, b, [VIP]))
         client, accepted = connect_to(pair, server, sockets)
+        DaemonStage(pair).play("wait 0.25")  # The grace begins when a has missed two relaxed heartbeats.
         b.stop()
         a.carry(True)
         ip("-n", pair.client, "neigh", "replace", VIP, "lladdr", a.mac(), "dev", "eth0", "nud", "stale")
