@@ -119,6 +119,11 @@ class TranslatedSite(Site):
     def listen(self, netns, address, port, protocol):
         return super().listen(netns, "::" if ":" in address else "0.0.0.0", port, protocol)
 
+    def wait_for_input_filter(self, vip):
+        """The packet fence closes the VIP's ports until the filter has its address, so flush() would lose its datagram."""
+        wait_until(lambda: vip in self.holder.exec("nft", "list", "ruleset").stdout.partition("vipd-input")[2], "the filter has the VIP")
+        self.wait_until_client_follows(vip)
+
 
 @contextlib.contextmanager
 def open_site(fence, n_nodes=1):
@@ -319,8 +324,9 @@ def test_the_address_of_a_kubernetes_service_leads_only_to_translated_ports():
             site.wait_open(vip, CLOSED, TCP)
         assert list_input_filters(a) == []
 
-        site.set_vips("--managed-by", "kubernetes")
         for vip in VIPS:
+            a.vipctl("vip", "set", vip, "--managed-by", "kubernetes")
+            site.wait_for_input_filter(vip)
             eventually(lambda: site.is_open(vip, CLOSED, TCP), False, every=0.1)
         assert_closed(site)
         for vip in VIPS:
@@ -384,6 +390,7 @@ def test_an_upgraded_cluster_gets_the_input_filter():
         site.wait_open(VIP4, OPEN, TCP)
 
         finish_upgrade(a)
+        site.wait_for_input_filter(VIP4)
         eventually(lambda: site.is_open(VIP4, OPEN, TCP), False, every=0.1)
 
 
