@@ -9,7 +9,7 @@ if(NOT VIPD_CC AND NOT CMAKE_TOOLCHAIN_FILE)
 elseif(CMAKE_GENERATOR MATCHES Ninja AND NOT VIPD_NINJA)
   message(FATAL_ERROR "There is no ninja. ${prepare}")
 endif()
-project(vipd VERSION 0.10.0 LANGUAGES C)
+project(vipd VERSION 0.11.0 LANGUAGES C)
 
 # Clang builds the fuzzers, the coverage and the programs for other processors.
 set(oldest_GNU 16)

@@ -11,12 +11,16 @@
 #define VIPD_PRETEND_FORMAT 0
 #endif
 
-#define FORMAT_FIRST 1u      /* The oldest format of stored data that this version opens. */
-#define FORMAT_FIRST_PEER 9u /* The oldest format that a running cluster, or another running node, may use. */
-#define FORMAT_LAST (10u + VIPD_PRETEND_FORMAT)
+#define FORMAT_FIRST 1u       /* The oldest format of stored data that this version opens. */
+#define FORMAT_FIRST_PEER 10u /* The oldest format that a running cluster, or another running node, may use. */
+#define FORMAT_LAST (11u + VIPD_PRETEND_FORMAT)
 
 /* Each of the following constants is the first format with some behaviour. Its comment says what holds in
  * the formats before it. The pages that the lists name are in docs/design. */
+
+/* ------------------------------------------------------------------ format 11 */
+
+/* This format adds nothing yet. */
 
 /* ------------------------------------------------------------------ format 10 */
 

@@ -13,8 +13,7 @@ import pytest
 from cluster import TOP, run, wait_until
 from restarts import restart_daemon
 
-RELEASE_0_9 = "afba243e"
-LAST_RELEASE = RELEASE_0_9
+LAST_RELEASE = "8fdd3d20"
 RELEASES_IN_CI = (LAST_RELEASE,)  # A test that needs another has the marker `release`.
 BUILD_S = 1200  # A test may wait this long for the build, which has to share the processors with other tests.
 CACHE = pathlib.Path(os.environ.get("VIPD_RELEASES") or TOP / "build" / "releases")
