@@ -57,7 +57,7 @@ enum command_type
     COMMAND_RESTART,     /* A daemon is about to be restarted, and may get a longer lease. Since format 6. */
     COMMAND_PAIR,        /* It sets or withdraws the terms of a pair (table/pair.h). Since format 6. */
     COMMAND_ALARM,       /* It records the state of a service's backends, or of a role (table/alarm.h). Since format 6. */
-    COMMAND_LONG_LEASE,  /* It begins the next phase of long leases (table/long_lease.h). Since format 6. */
+    COMMAND_LONG_LEASE,  /* It begins the next phase of long leases (table/stored/long_lease.h). Since format 6. */
     COMMAND_SERVING,     /* It records whether held VIPs serve their clients (table/vip/serving.h). Since format 7. */
     COMMAND_KINDS,       /* It confirms the changes of the VIPs' kinds (table/vip/kind_change.h). Since format 9. */
     COMMAND_UNDO,        /* It records the leader's verdict on a document (table/last_apply.h). Since format 10. */

@@ -16,7 +16,7 @@
 #include "table/node_fault.h"
 #include "table/history_entry.h"
 #include "table/last_apply.h"
-#include "table/long_lease.h"
+#include "table/stored/long_lease.h"
 #include "table/maintenance.h"
 #include "table/pair.h"
 #include "table/notify/receiver.h"

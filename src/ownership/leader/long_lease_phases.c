@@ -1,4 +1,4 @@
-/* The leader ends the long leases that a leader of an earlier version has granted. See table/long_lease.h. */
+/* The leader ends the long leases that a leader of an earlier version has granted. See table/stored/long_lease.h. */
 
 #include "ownership/leader/leader_private.h"
 

@@ -1,6 +1,6 @@
 /* Applies the entries that grant and withdraw long leases. See long_lease.h. */
 
-#include "table/long_lease.h"
+#include "table/stored/long_lease.h"
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
