@@ -110,10 +110,6 @@ static const struct problem_cause_row CAUSES[] = {
     /** A stateless VIP was [made exclusive](../configure/vips.md#make-a-vip-exclusive-again), but some
      * node may not know that yet. */
     [PROBLEM_VIP_NOT_YET_EXCLUSIVE] = {"vip-not-yet-exclusive", "exclusive", WARNING(30)},
-    /** VIPs cannot fail over until a fenced node's [long lease](../design/leases.md#long-leases-of-vipd-09) expires. If
-     * that node is off, `vipctl takeover` ends the wait. */
-    [PROBLEM_LONG_LEASE_WAIT] = {"long-lease-wait", "held",
-        OUTAGE("VipdVipDown", "VIP {subject} is not held, and waits for a long lease to expire")},
     /** A VIP has moved automatically at least six times in ten minutes. */
     [PROBLEM_VIP_FLAPPING] = {"vip-flapping", "moves",
         {ALERT_SOURCE_PROBLEM, SEVERITY_WARNING, ALERT_NAME_PROBLEM, 10,

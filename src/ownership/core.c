@@ -11,7 +11,6 @@
 #include "ownership/holder/trial.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/lease/lease_request.h"
-#include "ownership/lease/long_lease.h"
 #include "ownership/pair/pair.h"
 #include "ownership/pair/resignation.h"
 
@@ -132,7 +131,7 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
             }
             core->hearing[i].id = id;
             core->hearing[i].since = now;
-            core->lease.acked[i] = core->long_lease.promised[i] = 0;
+            core->lease.acked[i] = 0;
             slots_forget_node(core, i);
             core->voter.promised[i] = earlier;
             core->voter.supported[i] = (struct supported){0};
@@ -163,7 +162,6 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     health_table_changed(core);
     stages_table_changed(core, now);
     outage_table_changed(core, now);
-    long_lease_update(core, now);
     voter_table_changed(core, now, actions);
 }
 
@@ -357,7 +355,6 @@ static void dispatch(struct core *core, const struct event *event, struct action
 
 static void step_all_parts(struct core *core, const struct event *event, time_ns now, struct actions *actions)
 {
-    long_lease_update(core, now);
     missing_changed(core, now, actions);
     replies_update(core, event->unconnected, now);
     agent_step(core, event->type == EV_CONTINUE || event->type == EV_TIMER, now, actions);

@@ -445,12 +445,6 @@ struct core
         bool late;             /* as told to people and in heartbeats */
     } disk;
 
-    struct /* long_lease.c */
-    {
-        bool has_assumed_promises;
-        time_ns promised[NODES_MAX]; /* when this voter's long promise to each node ends, or 0 */
-    } long_lease;
-
     struct /* epoch.c */
     {
         uint32_t applied;        /* the table's epoch when the table was last examined */

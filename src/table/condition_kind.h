@@ -98,7 +98,7 @@ enum __attribute__((packed)) condition_kind
 
     /* A VIP's move has not finished. */
     CONDITION_CHOOSING_NODE,
-    CONDITION_AWAITING_LONG_LEASE,
+    CONDITION_AWAITING_CLIENTS, /* A planned move is on trial, because no client has had an answer yet. */
     CONDITION_AWAITING_UNIT_STOP,
     CONDITION_AWAITING_RELEASE,
     CONDITION_AWAITING_HOOK,
@@ -131,9 +131,8 @@ enum __attribute__((packed)) condition_kind
     CONDITION_PORT_DEAD,        /* A VIP's server has stopped, and its clients are refused. */
     CONDITION_GATEWAY_LOST, /* A node's gateways have stopped replying, and those of another node have not. */
     CONDITION_CLIENTS_UNANSWERED, /* After a planned move, the clients get no answer on the new owner. */
-    CONDITION_AWAITING_CLIENTS,   /* A planned move is on trial, because no client has had an answer yet. */
 };
-#define CONDITION_KINDS_N 97
+#define CONDITION_KINDS_N 96
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
 
 /* The condition that has caused a move or an event. */

@@ -557,16 +557,14 @@ const struct condition_type CONDITION_TYPES[] = {
         /** VIEW_VIP: The change is committed, and the leader has not chosen an owner yet. */
         .in[VIEW_VIP] = {"the leader is choosing a node"},
     },
-    [CONDITION_AWAITING_LONG_LEASE] = {
+    [CONDITION_AWAITING_CLIENTS] = {
         .code = "moving",
-        .effects = EFFECT_DELAYS_MOVE,
-        /** VIEW_VIP: The old owner has yet to release the VIP, or the new owner has yet to take it. */
-        .in[VIEW_VIP] = {"waiting for the long lease of {detail} to expire; if that host is off: vipctl "
-                         "takeover {detail}"},
+        .in[VIEW_WAIT] = {"{vip} is held by {node}, but no client has had an answer there yet"},
     },
     [CONDITION_AWAITING_UNIT_STOP] = {
         .code = "moving",
         .effects = EFFECT_DELAYS_MOVE,
+        /** VIEW_VIP: The old owner has yet to release the VIP, or the new owner has yet to take it. */
         .in[VIEW_VIP] = {"waiting for {detail} to stop {units} and release it"},
     },
     [CONDITION_AWAITING_RELEASE] = {
@@ -721,10 +719,6 @@ const struct condition_type CONDITION_TYPES[] = {
         .in[VIEW_SERVING] = {"its clients have had no answer since it moved to {node}; check the server and the firewall there",
                              .code = "vip-not-serving"},
         .problem = {.command = "ss -tulnp  # on {node}"},
-    },
-    [CONDITION_AWAITING_CLIENTS] = {
-        .code = "moving",
-        .in[VIEW_WAIT] = {"{vip} is held by {node}, but no client has had an answer there yet"},
     },
 };
 /* clang-format on */

@@ -20,12 +20,14 @@
 
 /* ------------------------------------------------------------------ format 11 */
 
-/* This format adds nothing yet. */
+/* This format adds:
+ * - A snapshot has no fields for long leases, or for the history from before the first alerts.
+ */
 
 /* ------------------------------------------------------------------ format 10 */
 
 /* This format adds:
- * - Nothing is stored for the retired settings (retired_values.h), or for long leases (leases.md).
+ * - Nothing is stored for the retired settings (retired_values.h), or for long leases.
  * - The value `auto` of the setting `arbiter` becomes `unset` (pairs.md).
  * - Beacons, and the page of a report about stateless VIPs (stateless.md).
  * - The bars on stale primaries (health-checks.md), in checks, backends, `COMMAND_ALARM` and `COMMAND_SERVICE_DRAIN`.

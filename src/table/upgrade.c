@@ -81,14 +81,11 @@ bool format_needs_switch(uint32_t format)
 
 struct command format_make_switch(const struct table *table, int64_t wall_ms)
 {
-    /* The newest format cannot store long leases, so the running cluster must end them first (L8). */
-    uint32_t format = table->long_lease.phase == LONG_LEASE_NONE ? FORMAT_LAST : FORMAT_FIRST_PEER;
-
     return (struct command){
         .type = COMMAND_FORMAT,
         .format = FORMAT_LAST,
         .at_ms = wall_ms,
-        .upgrade = {.was = table->format, .format = format},
+        .upgrade = {.was = table->format, .format = FORMAT_LAST},
     };
 }
 

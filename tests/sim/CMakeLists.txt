@@ -21,10 +21,6 @@ function(simulator name)
   target_compile_options(${name} PRIVATE -include ${CMAKE_CURRENT_SOURCE_DIR}/rules.h -Wall -Wextra -Wshadow
     -Wconversion -Wswitch-enum -Wvla -Wmissing-prototypes -Wno-unused-parameter -Werror=unused-result ${ARGN})
   target_link_libraries(${name} PRIVATE PkgConfig::RAFT PkgConfig::MSGPACK)
-  # release_0_9.c adds the long leases of vipd 0.9 to these functions.
-  foreach(wrapped voter_answer_heartbeat lease_answer long_lease_update pair_get_continued_lease_end long_lease_propose_next_phase)
-    target_link_options(${name} PRIVATE LINKER:--wrap=${wrapped})
-  endforeach()
 endfunction()
 
 # A sanitized build tests the simulator and the product's parts in it for the sanitizers' sake, on few seeds; the other one
@@ -41,7 +37,7 @@ endif()
 simulator(sim -O2 -g)
 
 # A few seeds of each mode below. Without --all, tests/run runs only these.
-foreach(mode maintenance slow-kernel slow-disks "restarts;--faults;100" survival pair "long-leases;--faults;100" "reach;--faults;40"
+foreach(mode maintenance slow-kernel slow-disks "restarts;--faults;100" survival pair "reach;--faults;40"
     auto stalls answers faulty "loss;20;--seconds;120")
   list(GET mode 0 name)
   add_test(NAME sim_sample_${name} COMMAND sim --${mode} --seeds 1..4)
@@ -59,7 +55,7 @@ add_test(NAME sim_maintenance COMMAND sim --maintenance --seeds 1..60)
 set_tests_properties(sim_maintenance PROPERTIES COST 50)
 # The kernel keeps additions waiting, and the node goes on meanwhile.
 add_test(NAME sim_slow_kernel COMMAND sim --slow-kernel --seeds 1..60)
-# A restarted daemon replaces the previous packet fence late, while that fence has a long lease.
+# A restarted daemon replaces the previous packet fence late, while that fence has the longer lease of a restart.
 add_test(NAME sim_slow_kernel_restarts COMMAND sim --slow-kernel --restarts --faults 100 --seeds 61..120)
 set_tests_properties(sim_slow_kernel sim_slow_kernel_restarts PROPERTIES COST 50)
 # Syncs take up to five seconds: recoveries have bounds, planned moves no outage, and no healthy node is fenced.
@@ -88,14 +84,11 @@ add_test(NAME sim_voters_auto COMMAND sim --voters --auto --seeds 61..90)
 add_test(NAME sim_pair COMMAND sim --pair --seeds 1..200)
 add_test(NAME sim_pair_restarts COMMAND sim --pair --restarts --answers --faults 100 --seeds 201..260)
 set_tests_properties(sim_pair sim_pair_restarts PROPERTIES COST 40)
-# Voters stay away until no further one may fail, and those that run vipd 0.9 get long leases.
-add_test(NAME sim_long_leases COMMAND sim --long-leases --faults 100 --seeds 1..80)
-set_tests_properties(sim_long_leases PROPERTIES COST 40)
 # Hosts are switched off, an administrator takes over, and they return.
 # The pair of seed 100 has a lease that is shorter than two heartbeat intervals.
 foreach(first 1 101)
   math(EXPR last "${first} + 99")
-  add_test(NAME sim_takeovers_${first} COMMAND sim --takeovers --long-leases --faults 60 --seeds ${first}..${last})
+  add_test(NAME sim_takeovers_${first} COMMAND sim --takeovers --faults 60 --seeds ${first}..${last})
   add_test(NAME sim_takeovers_pair_${first} COMMAND sim --takeovers --pair --faults 60 --seeds ${first}..${last})
   set_tests_properties(sim_takeovers_${first} sim_takeovers_pair_${first} PROPERTIES COST 40)
 endforeach()
@@ -134,7 +127,7 @@ set_tests_properties(sim_answers PROPERTIES COST 50)
 add_test(NAME sim_faulty COMMAND sim --faulty --seeds 1..16)
 set_tests_properties(sim_faulty PROPERTIES COST 20)
 # The modes combine. Each row has a name and the options. Together, the rows cover every pair of modes that modes.c accepts.
-set(most "--maintenance --slow-kernel --restarts --long-leases --answers --faults 30")
+set(most "--maintenance --slow-kernel --restarts --answers --faults 30")
 foreach(row
     "most                  ${most} --auto --reach --seeds 1..8"
     "most_takeovers        ${most} --auto --reach --takeovers --seeds 1..8"

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "sim.h"
+#include "table/format.h"
 #include "wire/command.h"
 #include "wire/report.h"
 
@@ -143,7 +144,7 @@ void act_links(struct sim_node *node)
     node->report.run = node->run;
     node->report.witness = node->founder_witness;
     memcpy(node->report.version, "sim", 4);
-    node->report.reads_last = world.reach ? release_0_9_get_format(node) : 0; /* See release_0_9_choose_version(). */
+    node->report.reads_last = world.reach ? FORMAT_LAST : 0;
     node->report.n_links = 1;
     memcpy(node->report.links[0].name, "eth0", 5);
     node->report.links[0].up = node->kernel.link_up && !node->fence_refused;
@@ -196,7 +197,7 @@ static void send_answer(const struct sim_node *node, const struct action *action
 
     if (members_host(action->to) >= 0) {
         net_send(node->slot, members_host(action->to), INPUT_DATAGRAM, buf,
-                 answer_encode(action->answer, release_0_9_get_format(node), node->table->cluster_id, buf));
+                 answer_encode(action->answer, FORMAT_LAST, node->table->cluster_id, buf));
     }
     if (action->answer->acked) {
         ambush_trigger(TRIGGER_ACK, node->slot);

@@ -383,7 +383,7 @@ void fsm_found(struct sim_node *node)
         node->table->applied < consensus_barrier(node->consensus)) {
         return;
     }
-    struct command command = {.type = COMMAND_FOUND, .format = release_0_9_get_first_format(), .at_ms = 1700000000000};
+    struct command command = {.type = COMMAND_FOUND, .format = FORMAT_LAST, .at_ms = 1700000000000};
     memset(nodes, 0, sizeof nodes);
     for (int i = 0; i < world.n; i++) {
         if (!world.nodes[i].out) {
@@ -399,7 +399,6 @@ void fsm_found(struct sim_node *node)
     command.found.settings = (struct settings){.announce_count = 3, .announce_interval_ms = 200, .announce_refresh_ms = 5000,
                                                .rebalance = world.seed % 5 != 4 || world.stalls};
     TEXT_COPY(command.found.settings.arbiter, pair_get_first_arbiter());
-    command.found.settings.retired.long_lease_ms = long_leases_get_setting_ms();
     command.found.settings.drain_timeout_ms = world.stateless ? 30000 : 0; /* It allows the early failover of two nodes. */
     if (world.automatic) {
         command.found.settings.range = timing_range_default();

@@ -49,7 +49,6 @@ static const char *USAGE =
     "  --fast-failover    as --clients --auto, and a power loss may cost 80 ms, and a stall nothing\n"
     "  --blows NAME,...   as --clients, with only these blows (blows.c)\n"
     "  --takeovers        hosts are switched off, and an administrator takes over on another one\n"
-    "  --long-leases      voters stay away until no further one may fail, and those of vipd 0.9 get long leases\n"
     "  --reach            nodes ask each other's VIPs, on a network that fails in parts\n"
     "  --answers          clients read, too; what all are told has to be one history\n"
     "  --faulty           one member tells wrong things; a seed ends with its faults\n"
@@ -325,7 +324,7 @@ int main(int argc, char **argv)
         {"slow-kernel", no_argument, NULL, 'k'},   {"slow-disks", no_argument, NULL, 'D'},
         {"loss", required_argument, NULL, 'P'},    {"faulty", no_argument, NULL, 'F'},
         {"survival", no_argument, NULL, 'V'},      {"restarts", no_argument, NULL, 'U'},
-        {"pair", no_argument, NULL, 'p'},          {"long-leases", no_argument, NULL, 'G'},
+        {"pair", no_argument, NULL, 'p'},
         {"takeovers", no_argument, NULL, 'O'},     {"stateless", no_argument, NULL, 'Z'},
         {"patient", no_argument, NULL, '~'},
         {"auto", no_argument, NULL, 'a'},          {"stalls", no_argument, NULL, 'T'},
@@ -437,9 +436,6 @@ int main(int argc, char **argv)
             break;
         case 'O':
             options.takeovers = true;
-            break;
-        case 'G':
-            options.long_leases = true;
             break;
         case 'R':
             options.reach = true;

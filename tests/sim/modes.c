@@ -43,7 +43,6 @@ bool modes_validate(const struct options *options)
         {"--slow-kernel", options->slow_kernel, MODE_FAILS_NODES},
         {"--restarts", options->restarts, MODE_FAILS_NODES},
         {"--pair", options->pair, options->clients.is_on ? MODE_PASSIVE : MODE_FAILS_NODES},
-        {"--long-leases", options->long_leases, MODE_FAILS_NODES},
         {"--takeovers", options->takeovers, MODE_FAILS_NODES | MODE_SPLITS_LINK},
         {"--stateless", options->stateless, MODE_FAILS_NODES},
         {"--kinds", options->kinds, MODE_FAILS_NODES | MODE_SPLITS_LINK},

@@ -536,7 +536,6 @@ void node_start(struct sim_node *node)
         return;
     }
     open_process(node);
-    release_0_9_choose_version(node);
     if (world.clients) {
         sender_open(node);
     }

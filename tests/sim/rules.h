@@ -71,9 +71,6 @@
     X(READ_ROUND, "a leader answers what it is asked without a majority's word that it still is one")                 \
     X(REPEAT_ONCE, "a request that was done before is done again")                                                     \
     X(REPEAT_INDEX, "a repeated request is answered with its own index, not with that of the first time")              \
-    X(L8_LENGTH, "a long promise is shorter than the long lease")                                                      \
-    X(L8_RESTART, "a restarted voter begins without long promises")                                                    \
-    X(L8_APPLIED, "a long promise ends before its owner has applied the withdrawal")                                   \
     X(N8, "a node that starts as the only voter takes its VIPs without waiting for the other members")                 \
     X(N8_PROBE, "a returning node takes its VIPs without probing them")                                                \
     X(N8_LAPSE, "a node stays confirmed although it has had no lease for long")                                        \

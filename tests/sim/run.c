@@ -184,9 +184,6 @@ static void dispatch(struct timer *timer)
     case TIMER_PAIR:
         pair_handle_timer(timer);
         break;
-    case TIMER_LONG_LEASE:
-        long_leases_handle_timer(timer);
-        break;
     case TIMER_TAKEOVER:
         takeovers_handle_timer();
         break;
@@ -333,7 +330,6 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     world.answers = options->answers || sim_broken[SIM_RULE_READ_ROUND] || sim_broken[SIM_RULE_REPEAT_ONCE] || sim_broken[SIM_RULE_REPEAT_INDEX];
     world.pair = options->pair || is_any_rule_broken(SIM_RULE_P1_CONTINUE, SIM_RULE_PLANNED_STOP);
     world.pair |= is_any_rule_broken(SIM_RULE_T2_LEASE, SIM_RULE_T3_ELECTION); /* They matter when a former only voter returns. */
-    world.long_leases = options->long_leases || is_any_rule_broken(SIM_RULE_L8_LENGTH, SIM_RULE_L8_APPLIED);
     world.takeovers = options->takeovers || is_any_rule_broken(SIM_RULE_T1, SIM_RULE_T3_ELECTION) || sim_broken[SIM_RULE_P1_ASK] ||
                       is_any_rule_broken(SIM_RULE_N8, SIM_RULE_N8_REMOVED);
     world.kinds = options->kinds || is_any_rule_broken(SIM_RULE_S4, SIM_RULE_S5);
@@ -388,9 +384,6 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     if (world.pair && !world.clients) {
         script_reset_state();
         pair_start_mode();
-    }
-    if (world.long_leases) {
-        long_leases_start_mode();
     }
     takeovers_start_mode();
     rivals_start_mode();

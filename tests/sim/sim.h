@@ -299,14 +299,6 @@ struct call /* a client's change that was proposed here */
     int session;
 };
 
-/* What a daemon of vipd 0.9 has beside the core of this version (release_0_9.c). */
-struct old_daemon
-{
-    bool is_running;
-    uint64_t phase_index;     /* the phase of long leases that `acked` is about */
-    time_ns acked[NODES_MAX]; /* the send time of the newest heartbeat with a long promise of each voter, or 0 */
-};
-
 struct sim_node
 {
     int slot;      /* the host: not its slot in a table */
@@ -320,8 +312,6 @@ struct sim_node
     uint32_t winning_epoch;
     bool out;        /* at the beginning it is no member */
     bool founder_witness;
-    struct old_daemon old;
-    bool was_upgraded; /* The host has run this version. */
     bool is_off; /* The host has lost power, and has not started yet. */
     enum node_role role;
     struct sim_disk disk;
@@ -459,7 +449,6 @@ struct world
     bool stateless; /* some VIPs are stateless (stateless.c) */
     bool kinds;     /* VIPs change their kind (kinds.c) */
     bool takeovers; /* hosts are switched off, and an administrator takes over (takeovers.c) */
-    bool long_leases; /* voters stay away for long (long_leases.c) */
     bool pair;        /* two nodes with an arbiter (pair.c) */
     bool slow_kernel; /* it keeps some additions waiting, and delays the attaching of the fence */
     bool maintenance; /* somebody maintains the nodes (keeper.c) */
@@ -543,7 +532,6 @@ enum timer_kind
     TIMER_RESTART,
     TIMER_SCRIPT,
     TIMER_PAIR,
-    TIMER_LONG_LEASE,
     TIMER_TAKEOVER,
     TIMER_HELLO,
     TIMER_STATELESS,
@@ -705,16 +693,6 @@ const struct table *yield_get_stored_table(const struct sim_node *node); /* like
 void yield_to_branch(struct sim_node *node, uint32_t winning_epoch);
 void yield_at_start(struct sim_node *node);
 void yield_cut_disk(struct sim_node *node); /* Call it when the process has ended in order. */
-
-/* long_leases.c */
-void long_leases_start_mode(void);
-uint32_t long_leases_get_setting_ms(void);
-void long_leases_handle_timer(const struct timer *timer);
-
-/* release_0_9.c */
-void release_0_9_choose_version(struct sim_node *node); /* for a daemon that starts */
-uint32_t release_0_9_get_first_format(void);            /* in which the cluster is founded */
-uint32_t release_0_9_get_format(const struct sim_node *node); /* the newest that the node's daemon reads */
 
 /* pair.c */
 void pair_start_mode(void);
@@ -930,7 +908,7 @@ struct options
     uint64_t seconds; /* bound of the time with faults, 0 = none */
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
-    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, voters, restarts, pair, long_leases, takeovers, stateless, kinds;
+    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, voters, restarts, pair, takeovers, stateless, kinds;
     bool automatic, is_patient, stalls;
     struct clients_options clients;
     bool faulty; /* one member tells wrong things */

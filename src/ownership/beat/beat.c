@@ -103,7 +103,7 @@ static void schedule_next_heartbeat(struct core *core, time_ns now)
 static uint64_t awaited(const struct core *core)
 {
     const struct table *table = core->table;
-    const uint64_t entries[] = {core->moved, table->voters_index, table->long_lease.index, table->timing_change.index, table->checks_index, table->maintenance.changed};
+    const uint64_t entries[] = {core->moved, table->voters_index, table->timing_change.index, table->checks_index, table->maintenance.changed};
     uint64_t last = 0;
     FOR_ALL(entry, entries) {
         last = MAX(*entry, last);

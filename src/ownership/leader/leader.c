@@ -170,9 +170,6 @@ static bool make_next_decision(struct core *core, time_ns now, struct actions *a
     if (pace_propose_end_of_change(core, now, actions)) {
         return true;
     }
-    if (long_lease_propose_next_phase(core, actions)) {
-        return true;
-    }
     if (pace_propose_base_timing(core, actions)) {
         return true;
     }

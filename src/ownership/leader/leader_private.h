@@ -62,12 +62,6 @@ bool restart_propose_longer_lease(struct core *core, time_ns now, struct actions
 /* On the leader, proposes to confirm the epoch once no awaited member has a lease or a VIP. */
 void epoch_propose_confirmation(struct core *core, struct actions *actions);
 
-/* ---------------------------------------------------------------- long_lease_phases.c */
-
-/* On the leader: proposes to withdraw long leases, or to complete their withdrawal, when that
- * is due. Returns whether it proposed a command. */
-bool long_lease_propose_next_phase(struct core *core, struct actions *actions);
-
 /* ---------------------------------------------------------------- maintenance.c */
 
 /* Whether something was proposed; whether a beginning is refused as unsafe. */

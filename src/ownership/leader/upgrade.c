@@ -31,9 +31,6 @@ bool upgrade_propose_format(struct core *core, time_ns now, struct actions *acti
     if (format_is_newest(core->table)) {
         return false; /* This is the usual case, and format_common() would visit every node's slot. */
     }
-    if (core->table->long_lease.phase != LONG_LEASE_NONE) {
-        return false; /* The newest format cannot tell a restarted voter of its long promises (L8). */
-    }
     int slot;
     uint32_t format = format_common(core->table, &slot);
     if (format <= core->table->format || format > FORMAT_LAST ||

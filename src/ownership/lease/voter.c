@@ -5,7 +5,6 @@
 #include "ownership/lease/acking_standbys.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/lease/lease_private.h"
-#include "ownership/lease/long_lease.h"
 #include "ownership/lease/released.h"
 
 /* V2: it has caught up since its start, and its clock can keep a promise. */
@@ -59,7 +58,7 @@ static void report_promises(const struct core *core, time_ns now, struct answer 
     for (int i = 0; i < core->nodes_end && answer->n_promises < ANSWER_REPORTS_MAX; i++) {
         const struct node *n = &core->table->nodes[i];
         if (n->used && n->status == NODE_FENCED) {
-            time_ns until = long_lease_get_promise_end(core, i) + slew_wait(core);
+            time_ns until = core->voter.promised[i] + slew_wait(core);
             answer->promises[answer->n_promises++] = (struct promise_report){
                 .node = n->id,
                 .fence = n->fence,
@@ -140,7 +139,7 @@ static void take_back(struct core *core, int node, const struct heartbeat *heart
     core->voter.promised[node] = last->before;
     if (n->status == NODE_FENCED) {
         struct runout *own = &core->runout[node][core->slot];
-        own->at = own->fence == n->fence ? long_lease_get_promise_end(core, node) : own->at;
+        own->at = own->fence == n->fence ? core->voter.promised[node] : own->at;
         core->due.settling = true;
         tell(core, core->waiters[node] | leader_of(core), now, actions);
     }
@@ -257,7 +256,7 @@ void voter_hear_self(struct core *core, uint64_t applied, time_ns now)
     FOR_MEMBERS_OF(i, n, core) { /* as a voter it reports to itself (V3) */
         struct runout *r = &core->runout[i][core->slot];
         if (n->status == NODE_FENCED && core->caught_up && r->fence != n->fence) {
-            *r = (struct runout){n->fence, long_lease_get_promise_end(core, i)};
+            *r = (struct runout){n->fence, core->voter.promised[i]};
             core->due.settling = true;
         }
     }

@@ -64,7 +64,6 @@ bool pair_needs_terms(const struct core *core)
         return false;
     }
     /* A further member does not end a pair before it votes. Its lease needs the acks of both voters, so the
-     * promises of the node that takes over cover it. A long lease would outlast the wait of P5. */
-    bool has_arbiter = arbiter_is_named(&table->settings);
-    return table->pair.number != 0 || (has_arbiter && table->long_lease.phase == LONG_LEASE_NONE);
+     * promises of the node that takes over cover it. */
+    return table->pair.number != 0 || arbiter_is_named(&table->settings);
 }

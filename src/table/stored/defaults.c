@@ -93,7 +93,7 @@ void defaults_switch_format(struct table *table, uint32_t format)
         table->alerts.first_entry = table->n_history;
     }
     if (format >= RETIRED_SETTINGS_FORMAT) {
-        /* The leader has ended the long leases before it proposed this format. */
+        /* No node that could rely on a long lease runs in this format. */
         table->long_lease = (struct long_lease){.phase = LONG_LEASE_NONE};
     }
     table->format = format;

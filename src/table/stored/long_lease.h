@@ -1,9 +1,8 @@
-#ifndef VIPD_TABLE_LONG_LEASE_H
-#define VIPD_TABLE_LONG_LEASE_H
+#ifndef VIPD_TABLE_STORED_LONG_LEASE_H
+#define VIPD_TABLE_STORED_LONG_LEASE_H
 
-/* The long leases that a leader of vipd 0.9 or earlier has granted. Under them, an owner of such a version
- * keeps its VIPs for minutes without acks (docs/design/leases.md, "Long leases of vipd 0.9"). The formats
- * from RETIRED_SETTINGS_FORMAT on have none. */
+/* The formats before RETIRED_SETTINGS_FORMAT store the phase of long leases, which this version does not have.
+ * Their entries are still applied, because later entries name the index of the table's last change. */
 
 #include <stdint.h>
 
@@ -12,8 +11,8 @@
 enum long_lease_phase
 {
     LONG_LEASE_NONE = 0,
-    LONG_LEASE_GRANTED,   /* Older voters promise long leases, and older owners use them. */
-    LONG_LEASE_WITHDRAWN, /* Nodes that have not applied the withdrawal may still use a long lease. */
+    LONG_LEASE_GRANTED,
+    LONG_LEASE_WITHDRAWN,
 };
 
 struct long_lease

@@ -13,7 +13,7 @@ LATENESS_MAX_MIN = 5  # A rule may fire so much later than a notification is sen
 
 # These causes have a rule of their own. Each row has that rule, the series that it reads, and the causes.
 OWN_RULES = [
-    ("VipOutage", {"vipd_vip_outage": 1}, "vip-unheld vip-move-overdue long-lease-wait vip-not-serving vip-unreachable"),
+    ("VipOutage", {"vipd_vip_outage": 1}, "vip-unheld vip-move-overdue vip-not-serving vip-unreachable"),
     ("VipdNoMajority", {"vipd_quorum": 0}, "no-quorum not-acknowledged"),
     ("VipdNodeDown", {"vipd_quorum": 1, "vipd_node_up": 0}, "node-down node-stopped"),
     ("VipdCheckFails", {"vipd_check_up": 0}, "check-failing"),

@@ -176,7 +176,7 @@ groups:
       - alert: VipdProblem
         expr: |
           max_over_time(max by (cluster, cause, severity) (vipd_problems{
-            cause!~"vip-unheld|vip-move-overdue|long-lease-wait|vip-not-serving|vip-unreachable|node-down|node-stopped",
+            cause!~"vip-unheld|vip-move-overdue|vip-not-serving|vip-unreachable|node-down|node-stopped",
             cause!~"check-failing|role-missing|role-duplicated|backend-failing|backends-failing|backend-role-duplicated",
             cause!~"node-drained|maintenance-interrupted|mixed-versions|key-rotation-unfinished"
           } > 0)[30s:5s])
