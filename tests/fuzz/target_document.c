@@ -10,7 +10,6 @@
 #include "document/cluster_document.h"
 #include "document/document.h"
 #include "fuzz.h"
-#include "yaml_stream/key_path.h"
 
 #define WRITTEN_MAX ((size_t)1 << 20)
 
@@ -91,13 +90,11 @@ static void apply_parsed_document(void)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct cluster_text text = {.to = buffer_from_array(written, sizeof written)};
-    bool has_vips = yaml_has_key_path((const char *)data, size, (const char *const[]){"vips", NULL});
 
     bootstrap_test_cluster();
     if (!parse_and_validate_document("given", data, size)) {
         return 0;
     }
-    FUZZ_CHECK(!has_vips || wanted.has_vips);
     if (cluster_changes(&wanted.changes)) {
         apply_parsed_document();
     }

@@ -14,7 +14,6 @@
 #include "base/file_text.h"
 #include "base/heap.h"
 #include "cli/cli.h"
-#include "cli/commands/older_leader.h"
 #include "import/import.h"
 
 #define MARK "#: "
@@ -383,7 +382,7 @@ int run_diff(struct cli *cli)
     if (vipd_get(result, "unsafe") != NULL) {
         return complain(&aloud, ERROR_UNSAFE, get_text_or(result, "hint", NULL), "%s", get_text(result, "unsafe"));
     }
-    return older_leader_is_possible(cli) ? older_leader_validate_preview(&aloud, text, result) : 0;
+    return 0;
 }
 
 /* Sends what changes the cluster as a whole, and shows what it did; frees args. *ret_committed: the cluster has taken it, also where that is
@@ -422,28 +421,6 @@ static int change(struct cli *cli, const char *op, struct vipd_args *args, bool 
     return 0;
 }
 
-/* Has the leader try the document, and refuses what only an older leader would do. `*revision` is that of --if-rev, or 0, and becomes the
- * one that was tried. Returns 0 or an exit code. */
-static int preview_at_older_leader(struct cli *cli, const struct document_file *file, uint64_t *revision)
-{
-    AUTO_REPLY struct vipd_reply *reply = NULL;
-    const struct vipd_options user_options = cli->options;
-    struct vipd_args *args = document_args(cli, file);
-
-    if (has_option(cli, "if-rev")) {
-        args_int(args, "if_rev", *revision);
-    }
-    cli->options.dry_run = true;
-    cli->options.wait = false;
-    int err = cli_call(cli, "apply", args, &reply);
-    cli->options = user_options;
-    if (err != 0) {
-        return err;
-    }
-    *revision = get_uint(vipd_reply_result(reply), "revision");
-    return older_leader_validate_preview(cli, file->text, vipd_reply_result(reply));
-}
-
 int run_apply(struct cli *cli)
 {
     const char *if_rev = arguments_option(cli, "if-rev");
@@ -466,17 +443,8 @@ int run_apply(struct cli *cli)
         cli->options.wait = true;
         cli->options.timeout_ms = cli->options.timeout_ms != 0 ? cli->options.timeout_ms : UNDO_WAIT_MS;
     }
-    if (older_leader_is_possible(cli)) {
-        if (has_option(cli, "undo")) { /* Such a leader would ignore the option. */
-            return complain(cli, ERROR_NEEDS_NEWER_FORMAT, "upgrade every node first, or use --wait", "--undo needs vipd 0.10 on every node");
-        }
-        r = preview_at_older_leader(cli, &file, &revision);
-        if (r != 0) {
-            return r;
-        }
-    }
     struct vipd_args *args = document_args(cli, &file);
-    if (if_rev != NULL || revision != 0) {
+    if (if_rev != NULL) {
         args_int(args, "if_rev", revision);
     }
     r = change(cli, "apply", args, &committed);

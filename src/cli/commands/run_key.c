@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/commands/older_leader.h"
 
 #define NODES 64
 #define ID_SIZE 17
@@ -393,9 +392,6 @@ static int choose_new(struct cli *cli, struct holders *holders, char ret[ID_SIZE
         if (vipd_get(answer_of(holder), "manager") != NULL) {
             return complain(cli, ERROR_UNSAFE, NULL, "--new is not possible here, because %s gives the nodes their key", get_text(answer_of(holder), "manager"));
         }
-    }
-    if (older_leader_is_possible(cli)) {
-        return complain(cli, ERROR_NEEDS_NEWER_FORMAT, "upgrade every node first", "--new needs vipd 0.10 on every node");
     }
     if (!find_common_key(holders, common)) {
         return complain(cli, ERROR_UNSAFE, "vipctl key list shows the keys", "there is no key that every node accepts");

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/commands/older_leader.h"
 
 #define DRAIN_TIMEOUT_MS 30000u /* default timeout of `service drain --wait` */
 
@@ -33,11 +32,6 @@ static int send_service_definition(struct cli *cli, const char *op, const char *
 
 int run_service_add(struct cli *cli)
 {
-    if (!has_option(cli, "allow") && !cli->options.force && older_leader_is_possible(cli)) {
-        return complain(cli, ERROR_UNSAFE,
-                        "add --allow with your networks, or --allow all for a public service",
-                        "service %s does not name its clients", cli->args[0]);
-    }
     return send_service_definition(cli, "service.add", "added");
 }
 
@@ -76,10 +70,6 @@ static int read_drain(struct cli *cli, struct drain *ret)
     if (deadline != NULL && !arguments_duration(deadline, UINT32_MAX, &ret->deadline_ms)) {
         return complain(cli, ERROR_INVALID_ARGUMENT, NULL,
                         "--deadline needs a duration like 30s or 10m, not \"%s\"", deadline);
-    }
-    if ((is_for_host || deadline != NULL) && older_leader_is_possible(cli)) {
-        return complain(cli, ERROR_NEEDS_NEWER_FORMAT, "upgrade every node first",
-                        "--all and --deadline need vipd 0.10 on every node");
     }
     return 0;
 }

@@ -218,7 +218,7 @@ static int put_setting(struct cli *cli, struct vipd_args *args, struct vipd_valu
     TEXT_PRINT(name, "%.*s", (int)n, word);
     const struct retired_setting *retired = retired_setting_find(name);
     if (retired != NULL && equals != NULL) {
-        /* The daemon gives the notice, because one of an earlier release still has the setting. */
+        /* The daemon ignores the setting, and gives the notice. */
         args_put(args, retired->key, build_setting_value(args, SETTING_DURATION, equals + 1));
         return 0;
     }

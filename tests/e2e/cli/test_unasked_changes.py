@@ -1,4 +1,4 @@
-"""Tests that a command or a document removes and exposes nothing that it was not asked to, whichever version the leader has."""
+"""Tests that a command or a document removes and exposes nothing that it was not asked to."""
 
 import contextlib
 import socket
@@ -7,7 +7,6 @@ import kernel
 import pytest
 
 from cluster import CALM, UNSAFE, Cluster, wait_until
-from releases import BUILD_S, LAST_RELEASE, build_vipd, finish_upgrade
 from service_probes import serve_folder
 from waits import wait_listening
 
@@ -16,10 +15,10 @@ ONLY_WEB = f"vips: {{web: {{address: {WEB}/16}}}}"
 
 
 @contextlib.contextmanager
-def start_site(**start):
+def start_site():
     """One node with the VIPs web and db, and a server on port 8080."""
     with Cluster(1, profile=CALM) as cluster:
-        node = cluster["a"].start(**start)
+        node = cluster["a"].start()
         cluster.wait_formed()
         serve_folder(node.netns, "8080", cluster.folder)
         wait_listening(node.netns, ":8080")
@@ -114,22 +113,3 @@ def test_only_prune_resets_settings_and_an_export_restores_them(node):
     for text in (defaults, chosen):
         node.vipctl("apply", "--prune", "-f", write_document(node, text))
         assert export() == text
-
-
-@pytest.mark.late
-@pytest.mark.limit(BUILD_S + 60)
-def test_older_leader_removes_and_exposes_nothing_and_its_documents_roll_back():
-    old_vipd = build_vipd(LAST_RELEASE)
-    with start_site(vipd=old_vipd) as node:
-        assert_unnamed_clients_are_refused(node)
-        assert_deletions_are_refused(node)
-        node.vipctl("settings", "set", "announce.count=7")
-        assert_refused(node, "settings: {failback: auto, announce: {rate: 0}}")
-        node.vipctl("apply", "-f", write_document(node, "settings: {failback: auto, announce: {count: 5}}"))
-
-        node.vipctl("apply", "-f", write_document(node, describe_service(node, "allow: all")))
-        revision = node.vipctl("export")["revision"]
-        node.vipctl("apply", "--prune", "-f", write_document(node, "services: {}"))
-        finish_upgrade(node)
-        node.vipctl("rollback", revision, "--wait")
-        wait_until(lambda: can_connect(node, WEB, 80), "the public service is back")
