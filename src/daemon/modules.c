@@ -174,7 +174,7 @@ static void on_snapshot_installed(void *ud)
     struct modules *modules = ud;
 
     if (modules->context->caught_up) {
-        links_update(modules->links); /* The format and the tracked interfaces may have changed. */
+        links_update(modules->links); /* The tracked interfaces may have changed. */
     }
 }
 

@@ -136,7 +136,7 @@ void own_report_set_dead_ports(struct own_report *own, const struct dead_ports *
 
 void own_report_set_gateway_contact(struct own_report *own, enum gateway_contact contact)
 {
-    if (own->context->table->format >= LOST_GATEWAY_FORMAT && own->report.faults.gateway != contact) {
+    if (own->report.faults.gateway != contact) {
         own->report.faults.gateway = contact;
         schedule_report_post(own);
     }

@@ -260,31 +260,12 @@ static void changed_groups(struct cluster_reader *reader)
     }
 }
 
-/* Removes the preferences for nodes that the VIP's `nodes` exclude, and that therefore have no effect. */
-static void drop_idle_preferences(struct vip_settings *settings)
-{
-    uint8_t n_kept = 0;
-
-    FOR_FIRST(prefer, settings->prefers, settings->n_prefers) {
-        if (settings->nodes == 0 || has_bit(settings->nodes, prefer->node)) {
-            settings->prefers[n_kept++] = *prefer;
-        }
-    }
-    settings->n_prefers = n_kept;
-}
-
 /* Returns the attributes in which the VIP in `slot` differs from `wanted`. */
 static uint32_t find_changed_attributes(const struct table *table, int slot, const struct vip_spec *wanted)
 {
     struct vip_spec now;
 
     cluster_spec(table, slot, &now);
-    uint32_t set = cluster_differ(&now, wanted);
-    if ((set & (VIP_SET_PREFERS | VIP_SET_NODES)) != VIP_SET_PREFERS) {
-        return set;
-    }
-    /* The exports of earlier versions lack idle preferences, and must still show no difference. */
-    drop_idle_preferences(&now.settings);
     return cluster_differ(&now, wanted);
 }
 

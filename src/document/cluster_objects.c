@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "document/cluster_read_private.h"
-#include "table/format.h"
 
 /* How a document gives the objects of one plain kind. */
 struct document_kind_row
@@ -59,7 +58,7 @@ static int find_slot_for_new_check(const struct cluster_reader *reader, const st
         if (!object_exists(table, OBJECT_CHECK, slot)) {
             return slot;
         }
-        if (table->format >= RESULT_LIMITS_FORMAT && !map_has_key(section, table->checks[slot].spec.name)) {
+        if (!map_has_key(section, table->checks[slot].spec.name)) {
             vacated = slot;
         }
     }

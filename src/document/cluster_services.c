@@ -135,7 +135,7 @@ static int read_service_keys(struct cluster_reader *reader, const struct documen
         return config_refuse(config, backup, "%s", problem);
     }
     *service = parsed.service;
-    return cluster_refuse_format(reader, map, service_get_min_data_format(service));
+    return 0;
 }
 
 int cluster_read_service(struct cluster_reader *reader, const struct document_node *map, void *into)

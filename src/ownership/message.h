@@ -106,9 +106,6 @@ struct stateless_report
     bool is_unrecorded;        /* Its table lacks the present state of its interfaces or required checks. */
     bool is_drained;           /* by its own table */
     bool is_relaxed;           /* The receiver gets the next heartbeat only after the relaxed interval. */
-    /* Only vipd 0.9 reads these two. Without them, it would request a short lease during an upgrade. */
-    uint64_t covered_owners; /* the owners from which the node could take over early */
-    bool is_covered;         /* Each of its stateless VIPs has a successor that could take over early. */
 };
 
 /* A report in an ARP request or a neighbour solicitation, for nodes that share only the VIPs' link. */
@@ -186,9 +183,6 @@ struct heartbeat
     struct stopped_servers stopped;
     struct stateless_report stateless;
     uint64_t trial_index; /* the earliest move to it that is on trial for its clients (holder/trial.c), or 0 */
-    /* Only vipd 0.9 sets or reads these three. */
-    uint32_t leased_s, lapsed_s;
-    struct lacks dns_mute;
 };
 
 #define ANSWER_REPORTS_MAX 64
@@ -216,12 +210,10 @@ struct answer
     bool acked;
     uint64_t applied; /* the voter's; one snapshot with the reports */
     uint32_t lease_us; /* how long a lease this ack is good for, since the heartbeat was sent */
-    uint64_t long_lease_index; /* Only vipd 0.9 sets or reads this: the grant under which the ack is also a long promise. */
     uint32_t epoch; /* the epoch of the voter's table. */
     uint32_t silence_ms; /* how late one of the receiver's last heartbeats came, or 0 (delay.c). */
     bool is_returning;   /* as in struct heartbeat. */
     uint64_t resigned_number; /* the pair's terms under which the voter has resigned (P6), or 0. */
-    bool is_covered; /* Only vipd 0.9 reads this: each stateless VIP of the receiver may fail over early. */
     uint8_t n_promises;
     struct promise_report promises[ANSWER_REPORTS_MAX];
     uint8_t n_released; /* of the nodes that the receiver waits for (N2, relayed) */

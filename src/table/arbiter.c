@@ -13,16 +13,11 @@ bool arbiter_is_named(const struct settings *settings)
     return settings->arbiter[0] != '\0' && !arbiter_is_unset(settings);
 }
 
-const char *arbiter_get_default(uint32_t format)
-{
-    return format >= ARBITER_AUTO_FORMAT ? ARBITER_UNSET_STORED : "";
-}
-
 bool arbiter_awaits_choice(const struct table *table, const struct settings *settings)
 {
     int n_nodes = 0;
 
-    if (table->format < ARBITER_UNSET_FORMAT || !arbiter_is_unset(settings)) {
+    if (!arbiter_is_unset(settings)) {
         return false;
     }
     FOR_EACH_NODE(slot, node, table) {

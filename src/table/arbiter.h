@@ -15,9 +15,6 @@ bool arbiter_is_unset(const struct settings *settings);
 /* Returns whether an administrator has chosen the gateway or a program. */
 bool arbiter_is_named(const struct settings *settings);
 
-/* Returns the stored form of the setting's default in the data format `format`. */
-const char *arbiter_get_default(uint32_t format);
-
 /* Returns whether the cluster consists of two nodes that can hold VIPs, and `settings` do not say whether
  * they have an arbiter. */
 bool arbiter_awaits_choice(const struct table *table, const struct settings *settings);

@@ -42,22 +42,13 @@
  * - The table has twice as many slots for groups, and `COMMAND_APPLY` can change as many (documents.md).
  */
 
-#define ARBITER_UNSET_FORMAT 10 /* The setting `arbiter` has `auto` in place of `unset`, and a leader may have chosen the gateway. */
-#define BEACON_FORMAT 10 /* A holder sends no beacons, and a report about stateless VIPs has only one page. */
-#define DEAD_PORTS_FORMAT 10 /* Refused clients count only if a check confirms them. */
-#define FLAPPING_LINKS_FORMAT 10 /* No interface counts as flapping. */
+#define DEAD_PORTS_FORMAT 10 /* A move cannot be undone for unanswered clients. */
 #define HOST_BACKENDS_FORMAT 10 /* No backend follows a node, and a drain has neither a deadline nor a whole host. */
-#define LOST_GATEWAY_FORMAT 10 /* A node does not report that its gateways have stopped replying. */
-#define PACED_PROBES_FORMAT 10 /* A leader does not allow for probes that wait for the ARP budget. */
-#define PROGRAM_DIGESTS_FORMAT 10 /* A node reports only the names of its programs. */
-#define RELAXED_HEARTBEATS_FORMAT 10 /* Heartbeats are always brisk, and are never repeated. */
 #define REPEATED_DRAIN_FORMAT 10 /* The drain of a drained node does not repeat the moves that have failed. */
 #define RESULT_LIMITS_FORMAT 10 /* The limits of checks, groups and tracked interfaces count what a change removes. */
 #define RETIRED_SETTINGS_FORMAT 10 /* The retired settings and the state of long leases are stored. */
-#define SERVICE_LOG_FORMAT 10 /* A node logs only the time in which it has no quorum. */
 #define ROLE_BAR_FORMAT 10 /* No server is barred as a stale primary. */
 #define UNDO_FORMAT 10 /* The table has no record of the last applied document. */
-#define ROTATED_KEY_FORMAT 10 /* The cluster key is only in the key file. */
 
 /* ------------------------------------------------------------------ format 9 */
 
@@ -173,7 +164,6 @@
  * because they are not replicated, and older versions ignore them.
  */
 
-#define ARBITER_AUTO_FORMAT 7 /* The setting `arbiter` has no value `auto`. */
 #define CHECK_SCOPE_OWNER_FORMAT 7 /* The scope of a check is a boolean, without `owner`. */
 #define DNAT_FORMAT 7 /* A service has no mode `dnat`. */
 #define EPOCH_FORMAT 7 /* There are no epochs. */

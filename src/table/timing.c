@@ -274,8 +274,8 @@ bool timing_needs_patient_lease(const struct table *table, int node)
 
 bool timing_allows_relaxed_heartbeats(const struct table *table)
 {
-    if (table->format < RELAXED_HEARTBEATS_FORMAT || !timing_is_auto(&table->settings) ||
-        table->settings.min_lease != MIN_LEASE_PATIENT || !timing_equal(&table->timing, &STEPS[STEP_FAST])) {
+    if (!timing_is_auto(&table->settings) || table->settings.min_lease != MIN_LEASE_PATIENT ||
+        !timing_equal(&table->timing, &STEPS[STEP_FAST])) {
         return false;
     }
     return !table->timing_change.open && get_slowest_promise_ms(table) >= STEPS[STEP_DEFAULT].promise_ms;

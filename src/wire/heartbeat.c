@@ -59,13 +59,11 @@ static FIELDS(STATELESS_REPORT,
     BOOL(stateless_report, is_complete),
     BOOL(stateless_report, is_unrecorded),
     BOOL(stateless_report, is_drained),
-    BOOL(stateless_report, is_covered, .until = 9),
     BYTES(stateless_report, held.bytes, held.n_bytes),
     BYTES(stateless_report, unfit.bytes, unfit.n_bytes),
-    UINT(stateless_report, covered_owners, .until = 9),
     UINT(stateless_report, answering_owners),
-    UINT_UPTO(stateless_report, page, (VIPS_MAX - 1) / SLOT_SET_SLOTS, .since = BEACON_FORMAT),
-    BOOL(stateless_report, is_relaxed, .since = RELAXED_HEARTBEATS_FORMAT));
+    UINT_UPTO(stateless_report, page, (VIPS_MAX - 1) / SLOT_SET_SLOTS),
+    BOOL(stateless_report, is_relaxed));
 
 static const struct field HEARTBEAT[] = {
     UINT(heartbeat, from),
@@ -130,10 +128,7 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, stopped.checks),
     UINT(heartbeat, stopped.index),
     PART(heartbeat, stateless, STATELESS_REPORT),
-    UINT(heartbeat, leased_s, .until = 9),
-    UINT(heartbeat, lapsed_s, .until = 9),
-    LIST(heartbeat, dns_mute.vips, dns_mute.n, LACKS_MAX, VIP_SLOT_FIELDS, .until = 9),
-    UINT(heartbeat, trial_index, .since = DEAD_PORTS_FORMAT),
+    UINT(heartbeat, trial_index),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif
@@ -217,14 +212,12 @@ static FIELDS(ANSWER_HEAD,
     BOOL(answer, acked),
     UINT(answer, applied),
     UINT_UPTO(answer, lease_us, TIMING_MAX_MS * 1000u),
-    UINT(answer, long_lease_index, .until = 9),
     UINT(answer, partial_node),
     PART(answer, partial, RELEASE_SET),
     UINT_UPTO(answer, epoch, EPOCH_MAX),
     UINT(answer, silence_ms),
     BOOL(answer, is_returning),
-    UINT(answer, resigned_number),
-    BOOL(answer, is_covered, .until = 9));
+    UINT(answer, resigned_number));
 
 static FIELDS(ANSWER,
     ITEM_PART(ANSWER_HEAD),

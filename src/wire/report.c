@@ -38,7 +38,7 @@ static FIELDS(LINK,
     INT_FROM(link, alone_ms, 0, INT64_MAX),
     UINT_UPTO(link, bgp, LINK_IPV4 | LINK_IPV6),
     UINT_UPTO(link, out, LINK_IPV4 | LINK_IPV6),
-    BOOL(link, is_flapping, .since = 10));
+    BOOL(link, is_flapping));
 
 static void pack_links(struct packer *packer, const void *from)
 {
@@ -90,8 +90,8 @@ static FIELDS(REPORT,
     TEXT(report, faults.services),
     LIST(report, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS),
     UINT(report, yielded_ms),
-    LIST(report, faults.dead_ports.items, faults.dead_ports.n, DEAD_PORTS_MAX, DEAD_PORT_FIELDS, .since = 10),
-    UINT_UPTO(report, faults.gateway, GATEWAY_CONTACT_LOST, .since = 10));
+    LIST(report, faults.dead_ports.items, faults.dead_ports.n, DEAD_PORTS_MAX, DEAD_PORT_FIELDS),
+    UINT_UPTO(report, faults.gateway, GATEWAY_CONTACT_LOST));
 
 /* ---------------------------------------------------------------- the whole: behind the format's number */
 

@@ -47,8 +47,8 @@ static bool require_free_address(const struct api_call *call, const struct addr 
     }
     const struct vip *other = &call->table->vips[slot];
     if (!other->deleted) {
-        /* Released programs get no hint for a VIP that is there; vipctl adds its own. */
-        api_reject(call, ERROR_ADDRESS_IN_USE, NULL, "%s is the address of VIP %s", ADDR_TEXT(addr), other->name);
+        api_reject(call, ERROR_ADDRESS_IN_USE, api_format(call, "to change the existing VIP, use vipctl vip set %s", other->name),
+                   "%s is the address of VIP %s", ADDR_TEXT(addr), other->name);
         return false;
     }
     api_reject(call, ERROR_ADDRESS_IN_USE, "try again in a moment; vipctl vip del --wait returns only when the address is free",

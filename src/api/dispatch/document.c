@@ -220,10 +220,6 @@ bool api_apply_document(const struct api_call *call, struct command *command)
     if (!revision_is(call)) {
         return false;
     }
-    if (api_wants_undo(call->request) && call->table->format < UNDO_FORMAT) {
-        api_reject(call, ERROR_NEEDS_NEWER_FORMAT, "upgrade every node first, or use --wait", "--undo needs data format %u", UNDO_FORMAT);
-        return false;
-    }
     if (!judge(call, call->request->force, &document) || !validate_deletions(call, document)) {
         return false;
     }

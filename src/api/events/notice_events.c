@@ -98,26 +98,6 @@ bool notice_classify_event(const struct table *table, uint64_t number, struct no
     return true;
 }
 
-/* Returns whether the event `end` ends a problem that began before the table could store alerts. */
-static bool ends_older_problem(const struct table *table, const struct notice_event *end)
-{
-    const struct event_kind *kind = &EVENT_KINDS[end->entry->kind];
-
-    if (!end->over || table->alerts.first_entry == 0) {
-        return false;
-    }
-    FOR_ENTRIES_BEFORE(entry, table, end->number, API_HISTORY_SEARCH_ENTRIES_MAX) {
-        const struct event_kind *earlier = &EVENT_KINDS[entry->kind];
-        bool is_same_node = entry->to == end->entry->to || (kind->flags & EVENT_OF_VIP) != 0;
-
-        if (earlier->alert != NULL && streq(earlier->alert, kind->alert) && is_same_node &&
-            streq(entry->subject, end->entry->subject)) {
-            return entry_number < table->alerts.first_entry && (earlier->flags & EVENT_BEGINS_PROBLEM) != 0;
-        }
-    }
-    return false;
-}
-
 /* Returns whether `alert` has paged for the outage that the history entry `outage` records. */
 static bool is_alert_of_outage(const struct alert *alert, const struct history *outage)
 {
@@ -179,7 +159,7 @@ static bool adapt_event_to_alerts(const struct table *table, const struct receiv
     if (event->entry->kind == HISTORY_OUTAGE) {
         event->severity = get_severity_of_past_outage(table, receiver, event->entry);
     }
-    return !is_about_problem || event->severity == SEVERITY_INFO || ends_older_problem(table, event);
+    return !is_about_problem || event->severity == SEVERITY_INFO;
 }
 
 void notice_start_event_iterator(struct notice_walk *walk, const struct table *table,

@@ -3,7 +3,6 @@
 #include "api/problems/inventory.h"
 #include "api/problems/finding.h"
 #include "base/near.h"
-#include "table/format.h"
 #include "table/target.h"
 
 static const char *const REPORT_KEYS[] = {
@@ -100,9 +99,6 @@ void api_put_own_inventory(const struct api_view *view, struct value_arena *aren
             value_push(arena, names, value_string(arena, *name));
         }
         value_put(arena, report, REPORT_KEYS[list], names);
-    }
-    if (view->table->format < PROGRAM_DIGESTS_FORMAT) {
-        return;
     }
     FOR_ALL(directory, PROGRAM_DIRECTORIES) {
         value_put(arena, report, directory->report_key,

@@ -28,7 +28,7 @@ struct review
 enum objection_level
 {
     OBJECTION_WARNS = 0,
-    OBJECTION_REFUSES_COMMANDS, /* A document gets a warning, because released versions accepted it. */
+    OBJECTION_REFUSES_COMMANDS, /* A document gets a warning: it may restore a state that the cluster had. */
     OBJECTION_REFUSES,
     OBJECTION_FORBIDS, /* --force does not override it. */
 };

@@ -15,25 +15,11 @@
 #include "table/service/service_host.h"
 #include "table/service/service_pool.h"
 #include "table/service/service_text.h"
-#include "table/upgrade.h"
 #include "wire/value.h"
 
 /* service_find_backend() returns this value if an address without a port matches several backends. */
 #define BACKEND_AMBIGUOUS (-2)
 #define DEADLINE_MAX_MS (7u * 24 * 3600 * 1000)
-
-/* Returns false after rejecting the request. */
-static bool require_host_backends_format(const struct api_call *call)
-{
-    char why[API_EXPLANATION_SIZE];
-
-    if (!format_lacks(call->table, HOST_BACKENDS_FORMAT, why)) {
-        return true;
-    }
-    api_reject(call, ERROR_NEEDS_NEWER_FORMAT, NULL, "%s",
-               why[0] != '\0' ? why : "the cluster has not switched to the newest data format yet");
-    return false;
-}
 
 /* Parses a backend like "10.0.0.11:8443=50", and adds it to `service`. Returns false after rejecting the
  * request. */
@@ -46,10 +32,8 @@ static bool parse_backend(const struct api_call *call, struct service *service, 
 
     if (node == SLOT_NONE) {
         error = service_parse_attribute(service, SERVICE_TO, string);
-    } else if (require_host_backends_format(call)) {
-        error = service_add_node_backend(service, false, call->table, node, rest);
     } else {
-        return false;
+        error = service_add_node_backend(service, false, call->table, node, rest);
     }
     if (error != NULL) {
         api_reject(call, ERROR_INVALID_ARGUMENT, NULL, "add: '%.60s' %s", string, error);
@@ -301,7 +285,7 @@ static bool name_host(const struct api_call *call, const char *string, struct co
     command->service_drain.at.addr = host.node != 0 ? table->nodes[host.node - 1].at.addr : host.addr;
     FOR_FIRST(service, table->services, table->services_end) {
         if (service_find_backends_of_host(table, service, &host) != 0) {
-            return require_host_backends_format(call);
+            return true;
         }
     }
     api_reject(call, ERROR_NOT_FOUND, "vipctl service list shows the services",
@@ -324,7 +308,7 @@ static bool set_deadline(const struct api_call *call, struct command *command)
     }
     command->service_drain.has_deadline = true;
     command->service_drain.deadline_ms = (uint32_t)deadline_ms;
-    return require_host_backends_format(call);
+    return true;
 }
 
 bool api_set_backend_draining(const struct api_call *call, struct command *command)

@@ -7,7 +7,6 @@
 
 #include "daemon/cluster/forward.h"
 #include "io/fence/ebpf/watched.h"
-#include "table/format.h"
 
 #define REPORT_ARENA_BYTES ((size_t)2 << 20)
 
@@ -70,8 +69,7 @@ void client_reports_publish(struct client_reports *reports, const struct clients
     const struct context *context = reports->context;
     struct clients_report *stored = renew_report(reports, context->self);
 
-    if (stored == NULL || context->table->format < DEAD_PORTS_FORMAT ||
-        (own->n_ports | stored->n_ports) == 0) {
+    if (stored == NULL || (own->n_ports | stored->n_ports) == 0) {
         return;
     }
     bool is_for_all =

@@ -168,7 +168,7 @@ void bootstrap_propose_initial_table(struct bootstrap *bootstrap)
     if (timing_is_auto(&command.found.settings)) {
         command.found.timing = *timing_get_step(timing_find_step_for_interval(command.found.settings.range.fastest_ms));
     }
-    TEXT_COPY(command.found.settings.arbiter, arbiter_get_default(command.format));
+    TEXT_COPY(command.found.settings.arbiter, ARBITER_UNSET_STORED);
     bootstrap->found_proposed = true;
     if (raft_node_propose_in_given_format(bootstrap->deps.raft, &command) == 0) {
         bootstrap->found_proposed = false; /* tried again in the next iteration of the loop */

@@ -10,7 +10,6 @@
 #include "base/buffer.h"
 #include "document/key_text.h"
 #include "document/rotated_key.h"
-#include "table/format.h"
 
 struct call_node
 {
@@ -75,7 +74,7 @@ static int store_keys(const struct call_node *handler, const struct call *call, 
     } else if (!is_offer) {
         keys.n = 1;
         err = rotated_key_store(handler->context->config, &keys, error);
-    } else if (getenv(KEY_MANAGER_VARIABLE) != NULL || handler->context->table->format < ROTATED_KEY_FORMAT) {
+    } else if (getenv(KEY_MANAGER_VARIABLE) != NULL) {
         snprintf(error, CONFIG_ERROR_SIZE, "it takes keys only from its key file");
     } else if (key_text_parse(secret, strlen(secret), &offered, error) == 0) {
         memcpy(keys.key[1], offered.key[0], sizeof keys.key[1]);

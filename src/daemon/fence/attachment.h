@@ -13,7 +13,6 @@
 #include "daemon/context.h"
 #include "daemon/fence/backend.h"
 #include "io/balance/balance.h"
-#include "table/format.h"
 
 struct attachment;
 

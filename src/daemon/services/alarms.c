@@ -9,7 +9,6 @@
 #include "table/role.h"
 #include "table/role_bar.h"
 #include "table/service/service_pool.h"
-#include "table/format.h"
 #include "table/vip/serving.h"
 
 #define POLL_INTERVAL_MS 500u
@@ -207,8 +206,6 @@ static void poll_service_alarms(struct alarms *alarms, int slot)
 
     if (check->role) {
         delay_ms = compute_role_change_delay_ms(check->every_ms, check->timeout_ms, check->fall, check->rise);
-    }
-    if (check->role && alarms->context->table->format >= ROLE_BAR_FORMAT) {
         command.owning_backends = role_bar_choose_owning_backends(service, &health);
         debounce_bars(alarms, &alarms->observed->roles_of_services[slot], check,
                       role_bar_observe_backends(service, &health), &command);

@@ -180,8 +180,7 @@ static bool awaits_record_of_role(const struct checked_backend *backend)
 {
     const struct service *service = get_service(backend);
 
-    if (!service->check.role || backend->backends->context->table->format < ROLE_BAR_FORMAT ||
-        backend->status.health.damping.verdict != DAMPING_FAILS) {
+    if (!service->check.role || backend->status.health.damping.verdict != DAMPING_FAILS) {
         return false;
     }
     const struct service_health health = backends_get_service_health(backend->backends, backend->service);

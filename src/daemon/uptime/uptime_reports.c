@@ -129,9 +129,6 @@ static bool send_log(const struct uptime_reports *reports, const struct table *t
 {
     AUTO_ARENA(arena, LOG_ARENA_BYTES);
 
-    if (table->format < SERVICE_LOG_FORMAT) {
-        return false;
-    }
     const struct value *args = service_log_encode(&reports->log, table, &arena, daemon_wall_ms());
     return args == NULL || forward_notify_node(reports->deps.members, to, "uptime.report", args, &arena);
 }
@@ -142,7 +139,7 @@ void uptime_reports_receive(struct uptime_reports *reports, uint64_t from, const
     const struct context *context = reports->context;
     int node = table_node_by_id(context->table, from);
 
-    if (!reports->has_started || node == SLOT_NONE || context->table->format < SERVICE_LOG_FORMAT) {
+    if (!reports->has_started || node == SLOT_NONE) {
         return;
     }
     service_log_merge(&reports->log, context->table, args, daemon_wall_ms());

@@ -319,9 +319,7 @@ void links_command_applied(struct links *links, const struct command *command)
     if (!links->context->caught_up) {
         return;
     }
-    /* The format version of the cluster's state limits the number of interfaces in a health report. */
-    bool may_change_format = command->type == COMMAND_FOUND || command->type == COMMAND_FORMAT;
-    if (may_change_format || (may_change_tracked_links(command) && have_tracked_links_changed(links))) {
+    if (may_change_tracked_links(command) && have_tracked_links_changed(links)) {
         links_update(links);
     }
 }
@@ -377,9 +375,6 @@ static uint64_t mark_flapping_links(struct links *links, struct report *report)
     uint64_t now_ms = daemon_now_ms();
     uint64_t delay_ms = NO_DELAY;
 
-    if (table->format < FLAPPING_LINKS_FORMAT) {
-        return NO_DELAY;
-    }
     FOR_FIRST(link, report->links, report->n_links) {
         const struct link *previous = find_previous_link(links, link->name);
         if (previous && previous->up && !link->up) {

@@ -1159,11 +1159,6 @@ static void adopt_bgp_route(void *ud, const struct gateway *gateway)
     object.vip = gateway->route.to.addr;
     object.kind = VIP_OBJECT_BGP_ROUTE;
     memcpy(&object.gateway, gateway, sizeof object.gateway);
-    if (gateway->family == 6) {
-        /* Earlier versions of vipd gave the route a source address. It is cleared here, because IPv6 treats
-         * routes that differ only in their source as the same route. */
-        object.gateway.route.source = (struct addr){0};
-    }
     (void)find_or_create_entry(routes, &object); /* The list has capacity for the routes of all VIPs. */
 }
 

@@ -3,7 +3,6 @@
 #include "ownership/holder/probe_pace.h"
 
 #include "table/arp_limit.h"
-#include "table/format.h"
 
 void core_enable_probe_pace(struct core *core)
 {
@@ -14,6 +13,6 @@ bool probe_pace_applies(const struct core *core)
 {
     const struct table *table = core->table;
 
-    return core->probes.is_paced && table->format >= PACED_PROBES_FORMAT && table->n_vips > 1 &&
+    return core->probes.is_paced && table->n_vips > 1 &&
            arp_limit_applies(table->settings.announce_rate, arp_limit_count_vips(table));
 }

@@ -14,12 +14,7 @@
 /* Returns the arbiter for the pair's takeover terms, which never say `unset`. */
 static const char *resolve_arbiter(const struct table *table)
 {
-    if (!arbiter_is_unset(&table->settings)) {
-        return table->settings.arbiter;
-    }
-    /* A gateway that an earlier version has chosen stays the arbiter until the upgrade is complete. */
-    bool keeps_gateway = table->format < ARBITER_UNSET_FORMAT && table->pair.gateway.family != 0;
-    return keeps_gateway ? PAIR_GATEWAY_ARBITER : "";
+    return arbiter_is_unset(&table->settings) ? "" : table->settings.arbiter;
 }
 
 /* Returns the pair's takeover terms that follow from the cluster's settings. Their `number` is left 0. */

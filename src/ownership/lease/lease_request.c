@@ -103,10 +103,6 @@ void lease_request_table_changed(struct core *core)
         return;
     }
     core->request.is_patient = needs_patient_lease(core);
-    /* The leader of an earlier release may have slowed the whole cluster because of this node. */
-    if (core->caught_up && table->tuned.delay.cause != DELAY_NONE && table->tuned.delay.node == core->slot) {
-        lease_request_record_delay(core, table->tuned.delay);
-    }
 }
 
 /* A short lease costs datagrams and risks a needless failover, so only a node that gains by it has one. */

@@ -82,7 +82,6 @@ static void fill_answer(const struct core *core, int to, time_ns now, struct ans
     answer->applied = core->table->applied;
     answer->epoch = core->table->epoch.number;
     answer->is_returning = core_reports_returning(core);
-    answer->is_covered = in_set(core->link.covered_owners, to);
     report_promises(core, now, answer);
     released_fill_answer(core, to, answer);
 }

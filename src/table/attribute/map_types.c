@@ -58,7 +58,6 @@ const struct attribute_type ATTRIBUTE_SECTION = {
  */
 static int parse_timing_setting(struct config_reader *reader, const struct document_node *value, void *object)
 {
-    struct cluster_reader *cluster = cluster_of(reader);
     struct settings *settings = object;
     struct timing timing = settings->timing;
     struct timing_range range = settings->range;
@@ -66,12 +65,6 @@ static int parse_timing_setting(struct config_reader *reader, const struct docum
     int err = config_parse_chosen_timing(reader, value, &timing, &range);
     if (err != 0) {
         return err;
-    }
-    if (range.slowest_ms != 0 || !timing_equal(&timing, &cluster->table->timing)) {
-        err = cluster_refuse_format(cluster, value, TIMING_CHANGE_FORMAT);
-        if (err != 0) {
-            return err;
-        }
     }
     settings->timing = timing;
     settings->range = range;

@@ -81,9 +81,6 @@ static int parse_arbiter(struct config_reader *reader, const struct document_nod
     if (!is_keyword || streq(table->settings.arbiter, value->text)) {
         return parse_hook_program_name(reader, value, field);
     }
-    if (table->format < ARBITER_AUTO_FORMAT) {
-        return cluster_refuse_format(cluster_of(reader), value, ARBITER_AUTO_FORMAT);
-    }
     text_copy_padded(field, HOOK_PROGRAM_SIZE, ARBITER_UNSET_STORED, strlen(ARBITER_UNSET_STORED));
     return 0;
 }
@@ -93,7 +90,7 @@ static void format_arbiter(struct attribute_writer *writer, const struct attribu
     const char *arbiter = attribute_get_field(row, object);
 
     if (streq(arbiter, ARBITER_UNSET_STORED)) {
-        writer->put_keyword(writer, writer->table->format >= ARBITER_UNSET_FORMAT ? "unset" : "auto");
+        writer->put_keyword(writer, "unset");
     } else if (arbiter[0] == '\0' && !writer->is_reply) {
         writer->put_keyword(writer, "none");
     } else {
@@ -314,7 +311,7 @@ static int parse_check_target(struct config_reader *reader, const struct documen
     }
     spec->kind = kind;
     text_copy_padded(spec->target, sizeof spec->target, text, strlen(text));
-    return cluster_refuse_format(cluster_of(reader), value, target_get_min_format(spec));
+    return 0;
 }
 
 static void format_check_target(struct attribute_writer *writer, const struct attribute *row,

@@ -45,7 +45,7 @@ _Static_assert(RECEIVERS_MAX <= 16, "a set of receivers fits into 16 bits");
 
 struct alerts
 {
-    uint64_t first_entry; /* the number of the first history entry in a format that stores alerts */
+    uint64_t first_entry; /* Formats 8 to 10 store this number, which has no effect. */
     uint64_t changed;     /* the log index of the last beginning or end of an alert */
     uint32_t n;
     struct alert items[ALERTS_MAX];

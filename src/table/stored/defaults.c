@@ -89,9 +89,6 @@ void defaults_switch_format(struct table *table, uint32_t format)
     if (table->format < PAIR_FORMAT && __builtin_popcountll(table->voters) > 1) {
         table->settings.pair_has_one_voter = false;
     }
-    if (table->format < ALERTS_FORMAT && format >= ALERTS_FORMAT) {
-        table->alerts.first_entry = table->n_history;
-    }
     if (format >= RETIRED_SETTINGS_FORMAT) {
         /* No node that could rely on a long lease runs in this format. */
         table->long_lease = (struct long_lease){.phase = LONG_LEASE_NONE};

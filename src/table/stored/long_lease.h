@@ -1,8 +1,8 @@
 #ifndef VIPD_TABLE_STORED_LONG_LEASE_H
 #define VIPD_TABLE_STORED_LONG_LEASE_H
 
-/* The formats before RETIRED_SETTINGS_FORMAT store the phase of long leases, which this version does not have.
- * Their entries are still applied, because later entries name the index of the table's last change. */
+/* The formats before RETIRED_SETTINGS_FORMAT store the phase of long leases, which this version does not
+ * have. Their entries are still applied, because later entries name the index of the table's last change. */
 
 #include <stdint.h>
 

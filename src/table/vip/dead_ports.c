@@ -6,8 +6,7 @@
 
 bool dead_ports_apply_to_vip(const struct table *table, int slot)
 {
-    return table->format >= DEAD_PORTS_FORMAT && !units_follow_vip(table, &table->vips[slot]) &&
-           table_service_of_vip(table, slot) == NULL;
+    return !units_follow_vip(table, &table->vips[slot]) && table_service_of_vip(table, slot) == NULL;
 }
 
 const struct dead_port *dead_ports_find(const struct dead_ports *ports, int slot)

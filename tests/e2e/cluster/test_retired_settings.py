@@ -1,9 +1,6 @@
-"""The settings that vipd 0.9 had, and this version lacks, are accepted with a notice and change nothing."""
-
-import pytest
+"""The settings that earlier releases had are accepted with a notice and change nothing."""
 
 from cluster import CALM, USAGE, Cluster
-from releases import BUILD_S, RELEASE_0_9, build_vipd, finish_upgrade, upgrade_node
 
 RETIRED = {
     "alarms": "basic",
@@ -42,23 +39,3 @@ def test_a_command_that_names_retired_settings_changes_only_the_others():
         assert refusal.returncode == USAGE
         shown = refusal.stderr + a.vipctl_raw("settings").stdout + a.vipctl_raw("export").stdout
         assert [name for name in RETIRED if name in shown] == []
-
-
-@pytest.mark.late
-@pytest.mark.limit(BUILD_S + 60)
-def test_the_documents_of_0_9_still_apply():
-    with Cluster(3, CALM) as cluster:
-        a, b, c = (node.start(vipd=build_vipd(RELEASE_0_9)) for node in cluster)
-        cluster.wait_formed()
-        upgrade_node(a)
-        b.vipctl("leader", "transfer", "b", "--wait")
-        b.vipctl("settings", "set", *ASSIGNMENTS)
-        old_export, change = cluster.folder / "export.yaml", cluster.folder / "change.yaml"
-        old_export.write_text(b.vipctl_raw("export").stdout)
-        change.write_text("settings: {announce: {count: 7}}")
-        b.vipctl("apply", "--prune", "-f", change)
-
-        finish_upgrade(b, c)
-        assert list_noted(a.vipctl("rollback", a.rows("revisions")[0]["revision"])) == list(RETIRED)
-        assert not a.vipctl("diff", "-f", old_export)["differs"]
-        assert list_noted(a.vipctl("apply", "-f", old_export)) == list(RETIRED)

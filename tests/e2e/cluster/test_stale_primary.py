@@ -7,7 +7,6 @@ import contextlib
 import pytest
 
 from cluster import CALM, Cluster, run, wait_until
-from releases import BUILD_S, RELEASE_0_9, build_vipd, finish_upgrade
 from service_probes import serve_folder
 from waits import after, eventually, stays
 
@@ -18,14 +17,14 @@ NOBODY = ("", "")
 
 
 @contextlib.contextmanager
-def run_site(**start_options):
+def run_site():
     """Yields a cluster whose node a is the primary. The VIP prefers that node, and would return to it at once."""
     with Cluster(3, profile=CALM) as cluster:
         for node in cluster:
             (node.folder / "www").mkdir()
             (node.folder / "www/name").write_text(node.name)
             serve_folder(node.netns, "8008", node.folder / "www")
-            node.start(**start_options)
+            node.start()
         cluster.wait_formed()
         give_role(cluster, "a")
         a = cluster["a"]
@@ -122,12 +121,9 @@ def test_bar_outlasts_a_drain_and_a_reboot_and_ends_when_the_server_is_a_replica
         wait_for_servers(cluster, ("a", "a"))
 
 
-@pytest.mark.late
-@pytest.mark.limit(BUILD_S + 120)
 def test_without_a_primary_no_client_reaches_a_replica_unless_the_user_chose_that(tmp_path):
-    with run_site(vipd=build_vipd(RELEASE_0_9)) as cluster:
+    with run_site() as cluster:
         a = cluster["a"]
-        finish_upgrade(*cluster)
         give_role(cluster, "")
         wait_for_servers(cluster, NOBODY)
 

@@ -142,7 +142,7 @@ def test_an_installation_of_the_last_release_works_as_before_after_its_upgrade(l
         with lab.connections(web, 6) as clients:
             lab.helm_upgrade()
             lab.wait_rolled_out()
-            eventually(lambda: lab.vipctl("version")["format"], lambda data_format: data_format >= 10, every=0.5)
+            eventually(lambda: lab.vipctl("version")["format"], lambda data_format: data_format >= 11, every=0.5)
             assert read_moves(lab) == moves and all(talk(client) for client in clients)
         lab.wait_answer(web)
         lab.serve("second")

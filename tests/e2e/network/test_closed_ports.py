@@ -16,7 +16,6 @@ import pytest
 import kernel
 from backend_hosts import BackendHost
 from cluster import PATIENCE_S, Cluster, ip_batch, wait_until
-from releases import BUILD_S, RELEASE_0_9, build_vipd, finish_upgrade
 from reported import list_findings
 from restarts import client_can_ping, restart_daemon
 from waits import eventually
@@ -367,31 +366,6 @@ def test_a_new_address_of_a_service_is_never_open_and_a_restart_restores_the_fil
         assert server.recv(16) == b"last"
         restart_daemon(a)
         eventually(lambda: a.exec("nft", "list", "ruleset").stdout, lambda text: all(address in text for address in addresses), every=0.1)
-
-
-@pytest.mark.late
-@pytest.mark.limit(BUILD_S + 60)
-def test_an_upgraded_cluster_gets_the_input_filter():
-    """The client tries the node's own server, at a port of the Service that nothing translates."""
-    with Cluster(1) as cluster, contextlib.ExitStack() as stack:
-        stack.callback(os.sched_setaffinity, 0, os.sched_getaffinity(0))
-        a = cluster["a"].start(vipd=build_vipd(RELEASE_0_9))
-        cluster.wait_formed()
-        os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
-        site = TranslatedSite(cluster, stack)
-        a.exec("nft", "-f", "-", input=f"""table ip proxy {{
-            chain prerouting {{
-                type nat hook prerouting priority -100;
-                ip daddr {VIP4} udp dport {OPEN} dnat to {a.ip4}
-            }}
-        }}""")
-        a.vipctl("settings", "set", "input-filter=off")
-        cluster.add_vip(f"{VIP4}/16", "--ports", PORTS, "--managed-by", "kubernetes")
-        site.wait_open(VIP4, OPEN, TCP)
-
-        finish_upgrade(a)
-        site.wait_for_input_filter(VIP4)
-        eventually(lambda: site.is_open(VIP4, OPEN, TCP), False, every=0.1)
 
 
 @both_fences

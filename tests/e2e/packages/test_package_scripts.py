@@ -15,8 +15,8 @@ def test_socket_of_vipd_units_does_not_outlast_the_package():
         host.systemctl("stop", "vipd")
         # The real program would consult the policy-rc.d of this machine, whose /usr the host shares.
         host.write("/opt/vipd/bin/deb-systemd-invoke", '#!/bin/sh\nexec systemctl "$@"\n', mode=0o755)
-        for name, action, state in (("prerm", "upgrade", "active"), ("prerm", "remove", "inactive"), ("preinst", "install", "inactive")):
-            script = (TOP / f"src/packages/debian/vipd.{name}").read_text().replace("@CHECK_FORMAT@", "")
+        script = (TOP / "src/packages/debian/vipd.prerm").read_text()
+        for action, state in (("upgrade", "active"), ("remove", "inactive")):
             host.systemctl("start", "vipd-units.socket")
-            host.run("sh", "-c", script, name, action)
-            assert host.systemctl("show", "-P", "ActiveState", "vipd-units.socket") == state, (name, action)
+            host.run("sh", "-c", script, "prerm", action)
+            assert host.systemctl("show", "-P", "ActiveState", "vipd-units.socket") == state, action

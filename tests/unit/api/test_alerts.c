@@ -545,19 +545,6 @@ static void test_many_outages_fit_into_one_page(void **state)
     assert_string_equal(receive_after(story, "wait 5s", &second), "");
 }
 
-static void test_problem_from_before_the_first_alerts_is_resolved_by_its_event(void **state)
-{
-    struct story *story = *state;
-    struct table *table = story->cluster->table;
-
-    assert_matches(receive_after(story, "kill c", &first), "warning firing: *");
-    table->alerts.n = 0; /* This is the table of a cluster that has stored no alerts until now. */
-    table->alerts.first_entry = table->n_history;
-    assert_matches(receive_after(story, "start c; wait 5s", &second), "* resolved: *");
-    assert_matches(second.json, "*\"resolved\", \"labels\": {\"alertname\": \"VipdNodeDown\"*");
-    assert_all_is_resolved(story);
-}
-
 static void test_late_report_does_not_finish_the_next_message(void **state)
 {
     struct story *story = *state;

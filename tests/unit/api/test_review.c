@@ -484,16 +484,6 @@ static void test_only_what_changes_is_reviewed(void **state)
     close_bench(bench);
 }
 
-static void test_an_export_without_idle_preferences_shows_no_difference(void **state)
-{
-    struct bench *bench = open_bench();
-
-    require(bench, "vip.add", 0, "{vips: [{name: x, " AT "nodes: [a], prefer: {a: 1, b: 2}}]}");
-    require(bench, "diff", 0, "{vips: {x: {" AT "nodes: [a], prefer: {a: 1}}}}");
-    assert_false(value_as_bool(result(bench, "differs"), true));
-    close_bench(bench);
-}
-
 static void test_a_named_node_overrides_the_star(void **state)
 {
     struct bench *bench = open_bench();
@@ -1056,7 +1046,6 @@ int main(void)
         cmocka_unit_test(test_what_one_way_has_accepted_gets_a_warning),
         cmocka_unit_test(test_a_filter_with_an_unknown_name),
         cmocka_unit_test(test_only_what_changes_is_reviewed),
-        cmocka_unit_test(test_an_export_without_idle_preferences_shows_no_difference),
         cmocka_unit_test(test_a_named_node_overrides_the_star),
         cmocka_unit_test(test_the_limit_of_checks_judges_the_result),
         cmocka_unit_test(test_the_limit_of_tracked_interfaces_judges_the_result),

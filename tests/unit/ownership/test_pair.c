@@ -407,14 +407,11 @@ static bool withdraws_terms(struct bed *bed)
     return false;
 }
 
-static void test_gateway_that_nobody_has_chosen_is_withdrawn_when_the_format_switches(void **state)
+static void test_gateway_that_nobody_has_chosen_is_withdrawn(void **state)
 {
     struct bed *bed = *state;
 
-    bed->table->format = ARBITER_UNSET_FORMAT - 1;
     lead_with_unset_arbiter(bed);
-    assert_false(withdraws_terms(bed));
-    bed->table->format = ARBITER_UNSET_FORMAT;
     assert_true(withdraws_terms(bed));
 }
 
@@ -433,9 +430,8 @@ int main(void)
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_loser_of_a_split_brain_wins_no_later_comparison,
                                         set_up_pair_with_gateway, tear_down_core),
-        cmocka_unit_test_setup_teardown(
-            test_gateway_that_nobody_has_chosen_is_withdrawn_when_the_format_switches,
-            set_up_pair_with_gateway, tear_down_core),
+        cmocka_unit_test_setup_teardown(test_gateway_that_nobody_has_chosen_is_withdrawn,
+                                        set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_reply_after_the_end_of_the_lease_does_not_revive_it,
                                         set_up_pair_with_gateway, tear_down_core),
         cmocka_unit_test_setup_teardown(test_nobody_has_a_lease_while_a_member_is_awaited,

@@ -121,7 +121,7 @@ static void the_largest_heartbeat_fits(void **state)
     beat.has_unreported_errors = beat.kept.is_incomplete = beat.is_returning = beat.awaits_members = true;
     beat.has_changes = beat.has_unleased_address = true;
     beat.stateless.is_complete = beat.stateless.is_unrecorded = beat.stateless.is_drained = true;
-    beat.stateless.is_covered = beat.stateless.is_relaxed = true;
+    beat.stateless.is_relaxed = true;
     beat.revised_ms = INT64_MAX;
     beat.lacks.n = beat.unit_starts.pending.n = beat.unit_starts.failing.n = LACKS_MAX;
     beat.n_reaches = REACHES_MAX;
@@ -158,7 +158,7 @@ static void report_of_stateless_vips_round_trip(void **state)
     beat.stateless.held.bytes[SLOT_SET_BYTES - 1] = 1;
     beat.stateless.unfit.n_bytes = 1;
     beat.stateless.unfit.bytes[0] = 2;
-    beat.stateless.covered_owners = 4;
+    beat.stateless.answering_owners = 4;
     assert_int_equal(heartbeat_decode(bytes, heartbeat_encode(&beat, FORMAT_FIRST_PEER, CLUSTER, bytes), CLUSTER, &got), 0);
     assert_memory_equal(&got.heartbeat, &beat, sizeof beat);
 }

@@ -220,14 +220,9 @@ void link_reports_fill_heartbeat(const struct core *core, struct heartbeat *beat
     if (core->link.n_governed == 0 || !core->caught_up || core->agent.awaits_fence) {
         return;
     }
-    if (core->link.n_pages > 1 && core->table->format < BEACON_FORMAT) {
-        return;
-    }
     link_reports_fill(core, (unsigned)(beat->seq % core->link.n_pages), now, &beat->stateless);
     beat->stateless.is_relaxed = pace_is_relaxed(core);
     beat->stateless.answering_owners = core->link_requests.answering;
-    beat->stateless.covered_owners = core->link.early_owners;
-    beat->stateless.is_covered = in_set(core->link.covered_owners, core->slot);
 }
 
 /* ---------------------------------------------------------------- The other nodes' reports */

@@ -124,7 +124,7 @@ void link_sightings_record_claim(struct core *core, const struct link_frame *fra
     switch (frame->sender) {
     case SENDER_MEMBER:
         /* A kernel replies behind a firewall, and a virtual switch replies for a host that is off. */
-        if (frame->member == core->slot || (frame->is_reply && core->table->format >= BEACON_FORMAT)) {
+        if (frame->member == core->slot || frame->is_reply) {
             return;
         }
         record_claim_of_member(core, frame);

@@ -13,7 +13,7 @@ vipd_document: "{{ playbook_dir }}/cluster.yaml"
 # With true, the document deletes the objects and resets the settings that it omits. Otherwise a deletion fails the play.
 vipd_prune: false
 
-# With true, the cluster rolls the document back if something that was served no longer is. This needs vipd 0.10 on every node.
+# With true, the cluster rolls the document back if something that was served no longer is.
 vipd_undo: true
 
 # Directories with the programs of checks and hooks, which are copied to /etc/vipd/checks.d and /etc/vipd/hooks.d.
