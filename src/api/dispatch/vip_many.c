@@ -16,6 +16,7 @@
 #include "api/request/refusal.h"
 #include "placement/plan.h"
 #include "table/compact_spec.h"
+#include "table/role_bar.h"
 #include "wire/value.h"
 
 /* Stores in `*ret` the settings that the request wants for the VIP in `slot`. Returns false after rejecting
@@ -218,6 +219,23 @@ static void reject_move_without_target(const struct api_call *call, const struct
     api_reject(call, ERROR_NO_ELIGIBLE_NODE, hint, "no other node can hold %s now", vip->name);
 }
 
+/*
+ * Returns the node to which a backup pins the VIP, or SLOT_NONE after rejecting the request. A pin outlasts
+ * changes that would have prevented it, so the VIP may be disabled, or not allowed on the node.
+ */
+static int resolve_restored_pin(const struct api_call *call, const struct vip *vip, const char *name)
+{
+    int to = api_resolve_owner_node(call, name);
+
+    /* A pin ends a bar, and a backup is no evidence about the server's present data. */
+    if (to == SLOT_NONE || role_bar_find_checks(call->table, vip, to) == 0) {
+        return to;
+    }
+    api_reject(call, ERROR_UNSAFE, "vipctl status explains the bar",
+               "%s is not pinned to node %s, which may be a stale primary", vip->name, name);
+    return SLOT_NONE;
+}
+
 /* Returns the node to which the VIP in `slot` is to be pinned, or SLOT_NONE after rejecting the request. */
 static int resolve_move_target(const struct api_call *call, int slot)
 {
@@ -226,6 +244,9 @@ static int resolve_move_target(const struct api_call *call, int slot)
 
     if (!validate_from_arg_is_owner(call, vip)) {
         return SLOT_NONE;
+    }
+    if (name != NULL && value_as_bool(api_get_arg(call, "restore"), false)) {
+        return resolve_restored_pin(call, vip, name);
     }
     if (!vip->settings.enabled) {
         api_reject(call, ERROR_VIP_DISABLED,

@@ -1,5 +1,4 @@
-/* vipctl apply, diff, export, rollback, revisions. What a document does not say of a cluster are pins, drains and roles given by hand: `export --state`
- * writes them as comments behind it, each the command that does it, and `apply --state` does them. */
+/* vipctl apply, diff, export, rollback, revisions. */
 
 #include <errno.h>
 #include <poll.h>
@@ -14,159 +13,8 @@
 #include "base/file_text.h"
 #include "base/heap.h"
 #include "cli/cli.h"
+#include "cli/commands/saved_state.h"
 #include "import/import.h"
-
-#define MARK "#: "
-#define LINE_WORDS 64 /* of one command: the VIPs of a line are fewer */
-#define LINE_VIPS 50
-
-/* ---------------------------------------------------------------------------------------------------------- writing */
-
-struct writer
-{
-    struct cli *cli;
-    bool any;
-};
-
-static void write_line(struct writer *writer, const char *line)
-{
-    if (is_json(writer->cli) && writer->cli->format != FORMAT_YAML) {
-        print_text(writer->cli, NULL, line);
-    } else {
-        say(writer->cli, "%s" MARK "%s\n", writer->any ? "" : "# Pins, drains and manually set roles: vipctl apply --state restores them.\n", line);
-    }
-    writer->any = true;
-}
-
-/* "vip move web db --to b": the VIPs that stay at a node because somebody moved them there. */
-static void write_pins(struct writer *writer, const struct vipd_value *vips, const char *node)
-{
-    const struct vipd_value *row = vipd_first(vips);
-
-    while (row != NULL) {
-        char *line = NULL;
-        size_t size;
-        FILE *to = open_memstream(&line, &size);
-        int n = 0;
-        if (to == NULL) {
-            return;
-        }
-        fputs("vip move", to);
-        for (; row != NULL && n < LINE_VIPS; row = vipd_next(row)) {
-            if (has_text(row, "pinned", node)) {
-                fprintf(to, " %s", get_text(row, "name"));
-                n++;
-            }
-        }
-        fprintf(to, " --to %s", node);
-        if (fclose(to) == 0 && n > 0) {
-            write_line(writer, line);
-        }
-        free(line);
-    }
-}
-
-static void write_service_drains(struct writer *writer, const struct vipd_value *services)
-{
-    FOR_EACH (row, services) {
-        FOR_EACH (at, vipd_get(row, "backends")) {
-            if (has_text(at, "state", "draining")) {
-                write_line(writer, FORMAT_TEMP("service drain %s %s", get_text(row, "name"), get_uint(at, "port") != 0 ? BACKEND(at) : get_text(at, "address")));
-            }
-        }
-    }
-}
-
-static int state_write(struct cli *cli)
-{
-    AUTO_REPLY struct vipd_reply *vips = NULL, *nodes = NULL, *services = NULL;
-    struct writer writer = { .cli = cli };
-    int r = cli_list(cli, "vip.list", NULL, 0, &vips);
-
-    if (r != 0) {
-        return r;
-    }
-    r = cli_list(cli, "node.list", NULL, 0, &nodes);
-    if (r != 0) {
-        return r;
-    }
-    r = cli_call(cli, "service.list", NULL, &services);
-    if (r != 0) {
-        return r;
-    }
-    FOR_EACH (node, vipd_reply_result(nodes)) {
-        const char *name = get_text(node, "name"), *wanted = get_text_or(node, "role_wanted", NULL);
-        const char *status = get_text(node, "status");
-        write_pins(&writer, vipd_reply_result(vips), name);
-        if (wanted != NULL) {
-            write_line(&writer, FORMAT_TEMP("node set %s --role %s", name, wanted));
-        }
-        if (streq(status, "draining") || streq(status, "drained")) {
-            write_line(&writer, FORMAT_TEMP("drain %s", name));
-        }
-    }
-    write_service_drains(&writer, vipd_get(vipd_reply_result(services), "rows"));
-    return 0;
-}
-
-/* --------------------------------------------------------------------------------------------------------- applying */
-
-/* One command of a document, which can only be one of those that are written. */
-static int run_line(struct cli *cli, char *line, FILE *out)
-{
-    struct cli own = { .out = out, .socket = cli->socket, .client = cli->client, .options = cli->options };
-    char *argv[LINE_WORDS], *save = NULL, text[TEXT_SIZE];
-    int argc = 0, r;
-
-    text_clean(line, text, sizeof text);
-    argv[argc++] = (char *)"vipctl";
-    for (char *word = strtok_r(line, " \r", &save); word != NULL && argc < LINE_WORDS; word = strtok_r(NULL, " \r", &save)) {
-        argv[argc++] = word;
-    }
-    r = arguments_read(&own, argc, argv);
-    if (r == 0 && (own.command == NULL || own.help ||
-                   (own.command->run != run_vip_move && own.command->run != run_drain && own.command->run != run_node_set &&
-                    own.command->run != run_service_drain))) {
-        r = complain(cli, ERROR_INVALID_ARGUMENT, "vipctl export --state writes such lines", "\"%s\" is not a pin, drain or role", text);
-    } else if (r == 0) {
-        own.options.wait = own.options.wait && own.command->run != run_service_drain; /* which would be for its connections to end */
-        r = own.command->run(&own);
-    }
-    cli->client = own.client;
-    free((void *)own.args);
-    return r;
-}
-
-static int state_apply(struct cli *cli, const char *document)
-{
-    FILE *nothing = NULL;
-    int code = 0;
-
-    if (is_json(cli)) {
-        nothing = fopen("/dev/null", "we"); /* the answer is that of the document */
-    }
-    for (const char *at = document; *at != '\0';) {
-        size_t n = strcspn(at, "\n");
-        if (strncmp(at, MARK, strlen(MARK)) == 0) {
-            char *line = strndup(at + strlen(MARK), n - strlen(MARK));
-            int err;
-            if (line == NULL) {
-                err = complain(cli, ERROR_OUT_OF_MEMORY, NULL, "out of memory");
-            } else {
-                err = run_line(cli, line, nothing != NULL ? nothing : cli->out);
-            }
-            if (code == 0) {
-                code = err;
-            }
-            free(line);
-        }
-        at += n + (at[n] == '\n');
-    }
-    if (nothing != NULL) {
-        fclose(nothing);
-    }
-    return code;
-}
 
 /* --------------------------------------------------------------------------------------------------------- documents */
 
@@ -450,7 +298,10 @@ int run_apply(struct cli *cli)
     r = change(cli, "apply", args, &committed);
     bool may_be_undone = r != 0 && has_option(cli, "undo");
     if (committed && !may_be_undone && has_option(cli, "state") && !cli->options.dry_run) {
-        int done = state_apply(cli, text);
+        int done = saved_state_restore(cli, text);
+        if (r == 0 && done == 0 && cli->options.wait) {
+            done = saved_state_wait(cli);
+        }
         if (r == 0 && done != 0) {
             r = done == VIPD_TIMEOUT ? VIPD_TIMEOUT : VIPD_FAILED; /* a refusal would say that nothing was changed */
         }
@@ -560,14 +411,14 @@ int run_export(struct cli *cli)
     if (!is_json(cli) || cli->format == FORMAT_YAML) { /* the document is YAML */
         print_export(cli, result);
         if (state) {
-            r = state_write(cli);
+            r = saved_state_print(cli);
         }
     } else {
         print_open(cli, NULL, '{');
         print_items(cli, result, NULL);
         if (state) {
             print_open(cli, "state", '[');
-            r = state_write(cli);
+            r = saved_state_print(cli);
             print_close(cli);
         }
         print_close(cli);
