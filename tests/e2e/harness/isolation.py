@@ -27,8 +27,9 @@ def unshare(flags):
 
 
 def list_needed_folders():
-    """Returns the folders that must stay visible wherever they are: the checkout, the programs, and those named in E2E_KEEP."""
-    named = [pathlib.Path(name) for name in os.environ.get("E2E_KEEP", "").split(":") if name]
+    """Returns the folders that must stay visible wherever they are: the checkout, the programs, and those that variables name."""
+    names = [*os.environ.get("E2E_KEEP", "").split(":"), os.environ.get("VIPD_RELEASES")]
+    named = [pathlib.Path(name) for name in names if name]
     return sorted({folder.resolve() for folder in (TOP, BIN, *named)})
 
 
