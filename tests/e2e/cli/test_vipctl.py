@@ -277,13 +277,12 @@ def test_control_characters_do_not_reach_the_terminal():
     assert done.returncode == USAGE and "\033" not in done.stderr and "\007" not in done.stderr
 
 
-def test_output_to_a_terminal_that_goes_away():
+def test_output_to_a_terminal_that_has_gone_away_is_reported():
     main, other = pty.openpty()
-    child = subprocess.Popen([VIPCTL, "--help"], stdout=other, stderr=other)
-    os.close(other)
-    os.read(main, 100)
     os.close(main)
-    child.wait(PATIENCE_S)  # whatever its code: it ends
+    with open(other, "wb") as terminal:
+        done = subprocess.run([VIPCTL, "--help"], stdout=terminal, stderr=subprocess.PIPE, text=True, timeout=PATIENCE_S)
+    assert done.returncode == FAILED and done.stderr.startswith("vipctl: ") and len(done.stderr.splitlines()) == 1, done
 
 
 @pytest.mark.parametrize("words", ["vip list --node --help", "vip add -n -h", "apply -f --help --help"])
