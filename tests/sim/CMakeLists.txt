@@ -27,11 +27,13 @@ endfunction()
 # runs the lot (tests/run builds both).
 if(VIPD_SANITIZE)
   # Not optimized: with the sanitizers that takes four times as long to compile, and the few seeds save little of it.
-  simulator(sim_checked -g -fsanitize=address,undefined -fno-omit-frame-pointer -fno-sanitize-recover=undefined)
+  simulator(sim_checked -fsanitize=address,undefined -fno-omit-frame-pointer -fno-sanitize-recover=undefined)
   target_link_options(sim_checked PRIVATE -fsanitize=address,undefined)
-  add_test(NAME sim_checked COMMAND sim_checked --seeds 1..13 --faults 60)
-  add_test(NAME sim_checked_more COMMAND sim_checked --seeds 14..25 --faults 60)
-  add_test(NAME sim_checked_faulty COMMAND sim_checked --faulty --seeds 2..4 --faults 40)
+  add_test(NAME sim_checked COMMAND sim_checked --seeds 1..8 --faults 60)
+  add_test(NAME sim_checked_faulty COMMAND sim_checked --faulty --seeds 2 --faults 40)
+  add_test(NAME sim_checked_more COMMAND sim_checked --seeds 9..25 --faults 60)
+  add_test(NAME sim_checked_faulty_more COMMAND sim_checked --faulty --seeds 3..4 --faults 40)
+  set_tests_properties(sim_checked_more sim_checked_faulty_more PROPERTIES LABELS "long;release")
   return()
 endif()
 simulator(sim -O2 -g)
@@ -44,62 +46,67 @@ foreach(mode maintenance slow-kernel slow-disks "restarts;--faults;100" survival
   set_tests_properties(sim_sample_${name} PROPERTIES LABELS sample)
 endforeach()
 
-# 520 seeds, in parts that keep several processors busy. The longest tests start first (COST). Only a release runs those with that label.
-foreach(first RANGE 1 391 130)
+# Adds a test that only a release runs.
+function(add_release_test name)
+  add_test(NAME ${name} COMMAND sim ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS "long;release" COST 50)
+endfunction()
+
+# Runs the seeds from `first` to `last` with the further arguments as options. CI runs those up to `last_in_ci`.
+function(add_seeds name first last_in_ci last)
+  add_test(NAME sim_${name} COMMAND sim ${ARGN} --seeds ${first}..${last_in_ci})
+  set_tests_properties(sim_${name} PROPERTIES COST 10) # These start before the short tests.
+  math(EXPR next "${last_in_ci} + 1")
+  add_release_test(sim_${name}_more ${ARGN} --seeds ${next}..${last})
+endfunction()
+
+# 520 seeds, in parts that keep several processors busy.
+add_seeds(seeds_1 1 50 130)
+set_tests_properties(sim_seeds_1 PROPERTIES COST 100 LABELS long)
+foreach(first RANGE 131 391 130)
   math(EXPR last "${first} + 129")
-  add_test(NAME sim_seeds_${first} COMMAND sim --seeds ${first}..${last})
-  set_tests_properties(sim_seeds_${first} PROPERTIES COST 100 LABELS long)
+  add_release_test(sim_seeds_${first} --seeds ${first}..${last})
 endforeach()
-set_property(TEST sim_seeds_131 sim_seeds_261 sim_seeds_391 APPEND PROPERTY LABELS release)
-add_test(NAME sim_maintenance COMMAND sim --maintenance --seeds 1..60)
-set_tests_properties(sim_maintenance PROPERTIES COST 50)
+# A range that begins with seed 5 continues the sample above.
+add_seeds(maintenance 5 12 60 --maintenance)
 # The kernel keeps additions waiting, and the node goes on meanwhile.
-add_test(NAME sim_slow_kernel COMMAND sim --slow-kernel --seeds 1..60)
+add_seeds(slow_kernel 5 12 60 --slow-kernel)
 # A restarted daemon replaces the previous packet fence late, while that fence has the longer lease of a restart.
-add_test(NAME sim_slow_kernel_restarts COMMAND sim --slow-kernel --restarts --faults 100 --seeds 61..120)
-set_tests_properties(sim_slow_kernel sim_slow_kernel_restarts PROPERTIES COST 50)
+add_seeds(slow_kernel_restarts 61 72 120 --slow-kernel --restarts --faults 100)
 # Syncs take up to five seconds: recoveries have bounds, planned moves no outage, and no healthy node is fenced.
-add_test(NAME sim_slow_disks COMMAND sim --slow-disks --seeds 1..72)
-set_tests_properties(sim_slow_disks PROPERTIES COST 40)
+add_seeds(slow_disks 5 18 72 --slow-disks)
 # Announced restarts, with their longer leases, among the random faults.
-add_test(NAME sim_restarts COMMAND sim --restarts --faults 100 --seeds 1..60)
-set_tests_properties(sim_restarts PROPERTIES COST 40)
+add_seeds(restarts 5 15 60 --restarts --faults 100)
 # Each node requests its own lease.
-add_test(NAME sim_auto COMMAND sim --auto --restarts --faults 100 --seeds 1..40)
-add_test(NAME sim_auto_pair COMMAND sim --auto --pair --faults 60 --seeds 1..40)
-add_test(NAME sim_auto_loss COMMAND sim --auto --loss 10 --seconds 120 --seeds 1..2)
-add_test(NAME sim_patient COMMAND sim --patient --restarts --faults 100 --seeds 1..40)
-add_test(NAME sim_patient_pair COMMAND sim --patient --pair --faults 60 --seeds 1..40)
-add_test(NAME sim_patient_kinds COMMAND sim --patient --kinds --faults 30 --seeds 1..20)
-add_test(NAME sim_patient_loss COMMAND sim --patient --loss 10 --seconds 120 --seeds 1..2)
-add_test(NAME sim_auto_faulty COMMAND sim --auto --faulty --faults 60 --seeds 1..4)
-add_test(NAME sim_stalls COMMAND sim --stalls --seconds 1300 --seeds 5..6)
+add_seeds(auto 1 10 40 --auto --restarts --faults 100)
+add_seeds(auto_pair 1 10 40 --auto --pair --faults 60)
+add_seeds(auto_loss 1 1 2 --auto --loss 10 --seconds 120)
+add_seeds(patient 1 10 40 --patient --restarts --faults 100)
+add_seeds(patient_pair 1 10 40 --patient --pair --faults 60)
+add_seeds(patient_kinds 1 5 20 --patient --kinds --faults 30)
+add_seeds(patient_loss 1 1 2 --patient --loss 10 --seconds 120)
+add_seeds(auto_faulty 1 1 4 --auto --faulty --faults 60)
+add_release_test(sim_stalls --stalls --seconds 1300 --seeds 5..6)
 # Whenever the leader says that the loss of a node would be survived, it is.
-add_test(NAME sim_survival COMMAND sim --survival --seeds 1..1850)
-set_tests_properties(sim_survival PROPERTIES COST 30)
+add_seeds(survival 5 200 1850 --survival)
 # Voters are replaced, promoted and demoted, and no node without a fault loses its lease.
-add_test(NAME sim_voters COMMAND sim --voters --seeds 1..60)
-add_test(NAME sim_voters_auto COMMAND sim --voters --auto --seeds 61..90)
+add_seeds(voters 1 15 60 --voters)
+add_seeds(voters_auto 61 66 90 --voters --auto)
 # Two nodes with each kind of arbiter take over from each other, and at the end one of them is stopped for good.
-add_test(NAME sim_pair COMMAND sim --pair --seeds 1..200)
-add_test(NAME sim_pair_restarts COMMAND sim --pair --restarts --answers --faults 100 --seeds 201..260)
-set_tests_properties(sim_pair sim_pair_restarts PROPERTIES COST 40)
+add_seeds(pair 5 50 200 --pair)
+add_seeds(pair_restarts 201 215 260 --pair --restarts --answers --faults 100)
 # Hosts are switched off, an administrator takes over, and they return.
+add_seeds(takeovers 1 40 200 --takeovers --faults 60)
 # The pair of seed 100 has a lease that is shorter than two heartbeat intervals.
-foreach(first 1 101)
-  math(EXPR last "${first} + 99")
-  add_test(NAME sim_takeovers_${first} COMMAND sim --takeovers --faults 60 --seeds ${first}..${last})
-  add_test(NAME sim_takeovers_pair_${first} COMMAND sim --takeovers --pair --faults 60 --seeds ${first}..${last})
-  set_tests_properties(sim_takeovers_${first} sim_takeovers_pair_${first} PROPERTIES COST 40)
-endforeach()
+add_release_test(sim_takeovers_pair_first --takeovers --pair --faults 60 --seeds 1..60)
+add_seeds(takeovers_pair 61 100 200 --takeovers --pair --faults 60)
 # With few other faults, the returning hosts meet a side that serves.
-add_test(NAME sim_takeovers_few_faults COMMAND sim --takeovers --faults 30 --seeds 1..200)
-set_tests_properties(sim_takeovers_few_faults PROPERTIES COST 40)
+add_seeds(takeovers_few_faults 1 40 200 --takeovers --faults 30)
 # Stateless VIPs are served without a quorum, and the exclusive VIPs beside them keep their guarantee.
-add_test(NAME sim_stateless COMMAND sim --stateless --faults 30 --seeds 1..60)
-add_test(NAME sim_stateless_pair COMMAND sim --stateless --pair --auto --faults 30 --seeds 1..60)
+add_seeds(stateless 1 15 60 --stateless --faults 30)
+add_seeds(stateless_pair 1 15 60 --stateless --pair --auto --faults 30)
 # A node fails over early only if its probes of reachability have found the VIP.
-add_test(NAME sim_stateless_early COMMAND sim --stateless --pair --auto --reach --faults 30 --seeds 1..60)
+add_seeds(stateless_early 1 15 60 --stateless --pair --auto --reach --faults 30)
 # Clients judge the stateless VIPs.
 add_test(NAME sim_clients COMMAND sim --failing-servers --auto --answers --seeds 1..3)
 add_test(NAME sim_clients_fast_pair COMMAND sim --failing-servers --fast-failover --pair --seeds 1..10)
@@ -114,18 +121,15 @@ add_test(NAME sim_clients_periodic_probe COMMAND sim --failing-servers --auto --
 add_test(NAME sim_clients_deaf_owner COMMAND sim --arp-limit --failing-servers --auto --pair --seeds 7185)
 add_test(NAME sim_clients_many_vips COMMAND sim --many-vips --auto --pair --blows room --seeds 1)
 # VIPs change their kind while hosts are cut off.
-add_test(NAME sim_kinds COMMAND sim --kinds --faults 30 --seeds 1..80)
-add_test(NAME sim_kinds_pair COMMAND sim --kinds --pair --auto --faults 30 --seeds 1..40)
+add_seeds(kinds 1 20 80 --kinds --faults 30)
+add_seeds(kinds_pair 1 10 40 --kinds --pair --auto --faults 30)
 # Nodes ask each other's VIPs: with nodes that die, and for long times in which none does.
-add_test(NAME sim_reach COMMAND sim --reach --faults 40 --seeds 1..100)
-add_test(NAME sim_reach_long COMMAND sim --reach --loss 2 --seconds 600 --seeds 1..10)
-set_tests_properties(sim_reach sim_reach_long PROPERTIES COST 50)
+add_seeds(reach 5 25 100 --reach --faults 40)
+add_seeds(reach_long 1 2 10 --reach --loss 2 --seconds 600)
 # Clients read, too, and all that clients are told is one history.
-add_test(NAME sim_answers COMMAND sim --answers --seeds 1..60)
-set_tests_properties(sim_answers PROPERTIES COST 50)
+add_seeds(answers 5 12 60 --answers)
 # One member tells wrong things.
-add_test(NAME sim_faulty COMMAND sim --faulty --seeds 1..16)
-set_tests_properties(sim_faulty PROPERTIES COST 20)
+add_release_test(sim_faulty --faulty --seeds 5..16)
 # The modes combine. Each row has a name and the options. Together, the rows cover every pair of modes that modes.c accepts.
 set(most "--maintenance --slow-kernel --restarts --answers --faults 30")
 foreach(row
@@ -167,10 +171,7 @@ foreach(modes "slow-disks;survival" "stalls;maintenance" "faulty;slow-kernel" "l
   set_tests_properties(sim_refuses_${second} PROPERTIES PASS_REGULAR_EXPRESSION "cannot be combined with --${second}, because")
 endforeach()
 # Four hours in which every fifth packet is lost, and nobody dies: nobody is fenced.
-add_test(NAME sim_loss COMMAND sim --loss 20 --seconds 600 --seeds 1..7)
-add_test(NAME sim_loss_more COMMAND sim --loss 20 --seconds 600 --seeds 8..28)
-set_tests_properties(sim_loss sim_loss_more PROPERTIES COST 40)
-set_property(TEST sim_loss_more PROPERTY LABELS long release)
+add_seeds(loss 1 1 28 --loss 20 --seconds 600)
 # A seed replays byte for byte, in one process and in two; one that fails prints its schedule, shortened.
 add_test(NAME sim_twice COMMAND sim --twice 7)
 add_test(NAME sim_replay COMMAND sh -c
@@ -202,4 +203,8 @@ foreach(line ${broken})
   string(REPLACE "," "_and_" name ${rules})
   add_test(NAME sim_broken_${name} COMMAND sim --break ${rules} --want ${kind} --like ${seed} --luck ${luck}
     --seeds 1..${within})
+  # A rare violation needs a search after most changes of the core. That tests the simulator, whereas scenarios test the rule.
+  if(within GREATER 60)
+    set_tests_properties(sim_broken_${name} PROPERTIES LABELS "long;release")
+  endif()
 endforeach()
