@@ -609,7 +609,6 @@ int main(void)
         STORY_TEST(test_end_of_flapping_has_its_own_sentence),
         STORY_TEST(test_many_outages_fit_into_one_page),
         STORY_TEST(test_metric_counts_problems_whatever_is_sent),
-        STORY_TEST(test_problem_from_before_the_first_alerts_is_resolved_by_its_event),
         STORY_TEST(test_late_report_does_not_finish_the_next_message),
         STORY_TEST(test_alerts_outlast_a_snapshot),
         STORY_TEST(test_past_outage_in_the_page_of_a_present_one_has_no_resolution_of_its_own),

@@ -208,7 +208,7 @@ static void pack_links(struct packer *packer, const struct parts *parts)
 
     pack_array(packer, parts->n_links);
     for (uint32_t i = 0; i < parts->n_links; i++) {
-        pack_array(packer, 10);
+        pack_array(packer, 11);
         pack_text(packer, parts->name);
         pack_bool(packer, true);
         pack_bool(packer, false);
@@ -224,6 +224,7 @@ static void pack_links(struct packer *packer, const struct parts *parts)
         pack_int(packer, 0);
         pack_uint(packer, 0);
         pack_uint(packer, 0);
+        pack_bool(packer, false); /* flapping */
     }
 }
 
@@ -256,7 +257,7 @@ static int decode_parts(const struct parts *parts)
     size_t len;
 
     packer_init(&packer, bytes, sizeof bytes);
-    pack_array(&packer, 20);
+    pack_array(&packer, 22);
     pack_uint(&packer, parts->version);
     pack_uint(&packer, 1);
     pack_uint(&packer, 2);
@@ -277,6 +278,8 @@ static int decode_parts(const struct parts *parts)
     pack_text(&packer, "");
     pack_array(&packer, 0); /* blocked VIPs */
     pack_uint(&packer, 0);
+    pack_array(&packer, 0); /* dead ports */
+    pack_uint(&packer, 0);  /* the contact with the gateway */
     assert_int_equal(packer_done(&packer, &len), 0);
     return decode_exact(bytes, len, &report);
 }
@@ -289,33 +292,33 @@ static void test_limits(void **state)
         struct parts parts;
         int expected;
     } CASES[] = {
-        {"sound", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"sound", {10, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
         {"newer format", {FORMAT_LAST + 1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
         {"older format", {FORMAT_FIRST_PEER - 1, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"no software version", {9, "", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
-        {"long software version", {9, "1234567890123456789012345678901", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
-        {"too long", {9, "12345678901234567890123456789012", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"escape sequence", {9, "\033[2J", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"all links", {9, "0.1.0", LINK_NAMES_MAX, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
-        {"too many links", {9, "0.1.0", LINK_NAMES_MAX + 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"link without a name", {9, "0.1.0", 1, "", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"long name", {9, "0.1.0", 1, "enp0s31f6.40951", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
-        {"too long name", {9, "0.1.0", 1, "enp0s31f6.409512", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"name of another script", {9, "0.1.0", 1, "l\xc3\xa4n0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
-        {"name with a space", {9, "0.1.0", 1, "eth 0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"name with an escape", {9, "0.1.0", 1, "eth\033", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"name with a delete", {9, "0.1.0", 1, "eth\x7f", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"all prefixes", {9, "0.1.0", 1, "eth0", LINK_PREFIXES_MAX, "10.0.0.0/24", 0, 0, 0, 0}, 0},
-        {"too many prefixes", {9, "0.1.0", 1, "eth0", LINK_PREFIXES_MAX + 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
-        {"no address", {9, "0.1.0", 1, "eth0", 1, NULL, 0, 0, 0, 0}, -EBADMSG},
-        {"longest of IPv4", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 32, 0, 0, 0}, 0},
-        {"too long for IPv4", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 33, 0, 0, 0}, -EBADMSG},
-        {"longest of IPv6", {9, "0.1.0", 1, "eth0", 1, "2001:db8::/64", 128, 0, 0, 0}, 0},
-        {"all conflicts", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, CONFLICTS_MAX, VIPS_MAX - 1, CONFLICT_YIELDED}, 0},
-        {"too many conflicts", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, CONFLICTS_MAX + 1, 0, 1}, -EBADMSG},
-        {"conflict of no VIP", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 1, VIPS_MAX, 1}, -EBADMSG},
-        {"no such outcome", {9, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 1, 0, CONFLICT_KINDS_N}, -EBADMSG},
-        {"too long for IPv6", {9, "0.1.0", 1, "eth0", 1, "2001:db8::/64", 129, 0, 0, 0}, -EBADMSG},
+        {"no software version", {10, "", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"long software version", {10, "1234567890123456789012345678901", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"too long", {10, "12345678901234567890123456789012", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"escape sequence", {10, "\033[2J", 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"all links", {10, "0.1.0", LINK_NAMES_MAX, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"too many links", {10, "0.1.0", LINK_NAMES_MAX + 1, "eth0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"link without a name", {10, "0.1.0", 1, "", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"long name", {10, "0.1.0", 1, "enp0s31f6.40951", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"too long name", {10, "0.1.0", 1, "enp0s31f6.409512", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"name of another script", {10, "0.1.0", 1, "l\xc3\xa4n0", 1, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"name with a space", {10, "0.1.0", 1, "eth 0", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"name with an escape", {10, "0.1.0", 1, "eth\033", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"name with a delete", {10, "0.1.0", 1, "eth\x7f", 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"all prefixes", {10, "0.1.0", 1, "eth0", LINK_PREFIXES_MAX, "10.0.0.0/24", 0, 0, 0, 0}, 0},
+        {"too many prefixes", {10, "0.1.0", 1, "eth0", LINK_PREFIXES_MAX + 1, "10.0.0.0/24", 0, 0, 0, 0}, -EBADMSG},
+        {"no address", {10, "0.1.0", 1, "eth0", 1, NULL, 0, 0, 0, 0}, -EBADMSG},
+        {"longest of IPv4", {10, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 32, 0, 0, 0}, 0},
+        {"too long for IPv4", {10, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 33, 0, 0, 0}, -EBADMSG},
+        {"longest of IPv6", {10, "0.1.0", 1, "eth0", 1, "2001:db8::/64", 128, 0, 0, 0}, 0},
+        {"all conflicts", {10, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, CONFLICTS_MAX, VIPS_MAX - 1, CONFLICT_YIELDED}, 0},
+        {"too many conflicts", {10, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, CONFLICTS_MAX + 1, 0, 1}, -EBADMSG},
+        {"conflict of no VIP", {10, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 1, VIPS_MAX, 1}, -EBADMSG},
+        {"no such outcome", {10, "0.1.0", 1, "eth0", 1, "10.0.0.0/24", 0, 1, 0, CONFLICT_KINDS_N}, -EBADMSG},
+        {"too long for IPv6", {10, "0.1.0", 1, "eth0", 1, "2001:db8::/64", 129, 0, 0, 0}, -EBADMSG},
     };
 
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
