@@ -302,6 +302,21 @@ static bool may_break_checks(const struct review *review, const struct vip_pass 
     return pass->changes_checks;
 }
 
+static bool may_remove_role_checks(const struct review *review, const struct vip_pass *pass)
+{
+    const struct command *command = review->command;
+
+    if (review->table->roles == 0) {
+        return false;
+    }
+    if (command->type == COMMAND_APPLY &&
+        (command->apply.n_groups > 0 || command->apply.objects[OBJECT_CHECK].n > 0)) {
+        return true;
+    }
+    return pass->changes_checks || command->type == COMMAND_GROUP_SET || command->type == COMMAND_CHECK_SET ||
+           command->type == COMMAND_CHECK_DELETE;
+}
+
 static bool apply_rules(struct review *review)
 {
     struct vip_pass pass = {.rule = review_network_of_vip};
@@ -332,6 +347,9 @@ static bool apply_rules(struct review *review)
         return false;
     }
     if (may_break_checks(review, &pass) && !review_checks(review)) {
+        return false;
+    }
+    if (may_remove_role_checks(review, &pass) && !review_role_checks(review)) {
         return false;
     }
     pass.rule = review_ports_of_vip;

@@ -55,6 +55,9 @@ bool review_may_object_to_check(const struct check_spec *check);
  * Warns if a check that would release such a VIP gets another target. */
 bool review_checks(struct review *review);
 
+/* Objects if a VIP loses its last role check. */
+bool review_role_checks(struct review *review);
+
 /* Objects if a mistyped keyword would be taken for the name of an arbiter program. */
 bool review_arbiter(struct review *review);
 

@@ -149,7 +149,7 @@ def test_wrong_number_of_passing_nodes_is_reported(cluster, holders, problems, k
     assert wait_for_event(node, f"{kind}-end", since)["over"]
     assert [row["kind"] for row in list_events(node, since)].count(kind) == 1
     for role in ("no", "yes"):  # The next test need not wait for the bar to end.
-        node.vipctl("check", "set", "primary", "--role", role)
+        node.vipctl("check", "set", "primary", "--role", role, "--force")
 
 
 @pytest.mark.parametrize(("leader", "order"), [("b", "cba"), ("a", "bca")])
