@@ -285,6 +285,7 @@ const char *vipd_version(void);
  *   check.add, check.set: name, check: {http | tcp | exec | process | file | ping: TEXT, every_ms?, timeout_ms?, fall?, rise?,
  *       weight?, scope?, all_failed?} -> {changed}
  *   check.del: name -> the same
+ *   check.unbar: name, node -> the same
  *   key.show: node? -> {node, keys: [ids, the one in use first], file: [ids], file_error?, connections, connections_other_key}
  *   key.accept, key.renew: node? -> the same
  *   key.offer: node?, key (the id in use), secret (a new key) -> the same

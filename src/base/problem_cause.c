@@ -93,8 +93,10 @@ static const struct problem_cause_row CAUSES[] = {
         "check {subject}: several nodes have the role that only one should have",
         "check {subject}: there are no longer several nodes with the role")},
     /** A node is barred from the VIPs of a role check, because it may be a [stale
-     * primary](../recipes/databases.md#when-a-former-primary-returns). */
+     * primary](../repair/bars.md). */
     [PROBLEM_ROLE_BARRED] = {"role-barred", "checks", WARNING(120)},
+    /** A node should be a replica, but its role check says that its server is down. */
+    [PROBLEM_REPLICA_DOWN] = {"replica-down", "checks", WARNING(120)},
     /** At least one VIP is not held by any node. */
     [PROBLEM_VIP_UNHELD] = {"vip-unheld", "held",
         OUTAGE("VipdVipDown", "VIP {subject} is not held by any node")},
@@ -213,6 +215,8 @@ static const struct problem_cause_row CAUSES[] = {
         "service {subject}: there are no longer several backends with the role")},
     /** A backend gets no clients, because it may be a stale primary. */
     [PROBLEM_BACKEND_ROLE_BARRED] = {"backend-role-barred", "services", WARNING(120)},
+    /** A backend should be a replica, but its role check says that it is down. */
+    [PROBLEM_BACKEND_REPLICA_DOWN] = {"backend-replica-down", "services", WARNING(120)},
     /** A backend leaves connections unanswered. */
     [PROBLEM_BACKEND_UNRESPONSIVE] = {"backend-unresponsive", "services", WARNING(30)},
     /** The replies of a backend in mode `dnat` do not come back through the VIP's owner. */

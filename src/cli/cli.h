@@ -422,6 +422,7 @@ int run_notify_show(struct cli *cli);
 int run_check_add(struct cli *cli);
 int run_check_set(struct cli *cli);
 int run_check_del(struct cli *cli);
+int run_check_unbar(struct cli *cli);
 int run_check_list(struct cli *cli);
 int run_check_show(struct cli *cli);
 int run_node_list(struct cli *cli);

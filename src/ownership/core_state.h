@@ -649,6 +649,7 @@ struct core
         struct check_spec specs[CHECKS_MAX];
         uint64_t running;             /* set of checks that this node runs */
         uint64_t passing, failing;
+        uint64_t replicas, unknown;       /* as in struct heartbeat */
         uint64_t return_index;            /* maintenance_get_return_index() of this node */
         uint8_t fresh_passes[CHECKS_MAX]; /* consecutive successful runs that began under return_index */
         uint16_t awaited_service; /* as in struct heartbeat */

@@ -195,6 +195,7 @@ struct event
             uint8_t check;    /* slot */
             uint64_t changed; /* of the definition that was looked at */
             bool passed;
+            enum role_answer answer; /* what a run that has not passed says, if the check tests a role */
             bool is_denied; /* The server of an HTTP check has answered with an error status. */
             bool is_extra;  /* A refused client has started the run, which does not count towards the verdict. */
             uint64_t return_index; /* maintenance_get_return_index() of this node when the run began */

@@ -3,6 +3,7 @@
 
 #include "placement/plan_private.h"
 #include "table/vip/preference.h"
+#include "table/role.h"
 #include "table/role_bar.h"
 #include "table/vip/track.h"
 
@@ -63,10 +64,18 @@ bool plan_released(const struct plan *plan, int vip)
     const struct vip *at = &table->vips[vip];
     uint64_t release = 0;
 
-    FOR_BITS(check, table_checks_of(table, at)) {
-        release |= (uint64_t)table->checks[check].spec.release << check;
+    if (at->owner == SLOT_NONE) {
+        return false;
     }
-    if (release == 0 || at->owner == SLOT_NONE || plan_on_node(plan->input, at->owner) == CONDITION_NOT_ADMITTED) {
+    FOR_BITS(slot, table_checks_of(table, at)) {
+        const struct check *check = &table->checks[slot];
+
+        if (plan_in(check->bar.barred, at->owner) && has_bit(table->required, slot)) {
+            return true; /* A fenced owner too, or it would take the VIP when it returns. */
+        }
+        release |= (uint64_t)(check->spec.release && !plan_in(role_find_busy_nodes(check), at->owner)) << slot;
+    }
+    if (release == 0 || plan_on_node(plan->input, at->owner) == CONDITION_NOT_ADMITTED) {
         return false;
     }
     return plan_check_fails(table, release, at->owner);

@@ -28,9 +28,11 @@ struct alarm_command
     enum alarm alarm;
     uint32_t failed_backends; /* Bit i is the new value of backends[i].has_failed. */
     /* The following sets are about a role check (table/role_bar.h). They exist since format 10. */
-    uint32_t owning_backends; /* Bit i is the new value of backends[i].owns_role. */
-    uint64_t bars_begun;      /* the nodes or backends whose bar begins */
-    uint64_t bars_ended;      /* those whose bar ends */
+    uint32_t owning_backends;  /* Bit i is the new value of backends[i].owns_role. */
+    uint64_t bars_begun;       /* the nodes or backends whose bar begins */
+    uint64_t bars_ended;       /* those whose bar ends */
+    uint32_t retired_backends; /* the new values of is_retired, since format 11 */
+    uint32_t known_replicas;   /* the new values of is_known_replica, likewise */
 };
 
 #endif

@@ -61,12 +61,13 @@ enum command_type
     COMMAND_SERVING,     /* It records whether held VIPs serve their clients (table/vip/serving.h). Since format 7. */
     COMMAND_KINDS,       /* It confirms the changes of the VIPs' kinds (table/vip/kind_change.h). Since format 9. */
     COMMAND_UNDO,        /* It records the leader's verdict on a document (table/last_apply.h). Since format 10. */
+    COMMAND_UNBAR,       /* It ends the bar of a node (table/role_bar.h). Since format 11. */
 #if VIPD_PRETEND_FORMAT
     COMMAND_MARK = 250, /* the command that a pretended next version has: leaves a text in the table */
 #endif
 };
 
-#define COMMAND_LAST COMMAND_UNDO
+#define COMMAND_LAST COMMAND_UNBAR
 #if !VIPD_PRETEND_FORMAT
 ASSERT_ENUM_RANGE(command_type, COMMAND_FOUND, COMMAND_LAST);
 #endif
@@ -434,7 +435,14 @@ struct command
             uint64_t id;
             uint64_t checks;           /* the table's checks_index that the sets are about (L0) */
             uint64_t passing, failing; /* sets of checks; those in neither are not known */
+            uint64_t replicas, unknown; /* the failing role checks with these answers, since format 11 */
         } health;
+        struct
+        {
+            char check[NAME_SIZE];
+            int8_t node;
+            uint64_t id;
+        } unbar;
         struct maintenance_command maintenance;
         struct /* set and delete */
         {

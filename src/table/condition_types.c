@@ -683,8 +683,8 @@ const struct condition_type CONDITION_TYPES[] = {
     [CONDITION_ROLE_BARRED] = {
         .code = "role-barred",
         /** VIEW_REQUIREMENT: The node is barred from the VIPs of a role check. */
-        /** VIEW_PLACEMENT: The node began to pass a role check while the owner passed it, so it may be a
-         * [stale primary](../recipes/databases.md#when-a-former-primary-returns). */
+        /** VIEW_PLACEMENT: The node is a former primary, or passes a role check beside the primary, so it may be a
+         * [stale primary](../repair/bars.md). */
         .in[VIEW_PLACEMENT] = {"barred, because it may be a stale primary"},
     },
     [CONDITION_LINK_FLAPPING] = {

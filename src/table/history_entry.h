@@ -96,8 +96,9 @@ enum history_kind
     HISTORY_YIELDED_BRANCH, /* Since format 8. Node `to` has given up its branch, and has saved its configuration. */
     HISTORY_UNDO,        /* Since format 10. The last document is being undone. The subject is the VIP or service that it has harmed. */
     HISTORY_UNDO_FAILED, /* The subject is the revision that could not be restored. */
+    HISTORY_ROLE_UNBARRED, /* Since format 11. A command has ended the bar of node `to`. The subject is the check. */
 };
-#define HISTORY_KINDS_N 85
+#define HISTORY_KINDS_N 86
 ASSERT_ENUM_COUNT(history_kind, HISTORY_KINDS_N);
 
 /* Returns whether history_was has a backend of the service that is the entry's subject. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/fnv.h"
+#include "table/role.h"
 #include "table/lookup.h"
 #include "table/managed.h"
 #include "table/vip/track.h"
@@ -349,7 +350,7 @@ static uint64_t find_passing_nodes(const struct table *table, const struct vip *
     FOR_BITS(slot, table_checks_of(table, vip) & table->required) {
         const struct check *check = &table->checks[slot];
 
-        nodes &= ~check->bar.barred;
+        nodes &= ~(check->bar.barred | role_find_dead_replicas(check));
         owner &= ~check->bar.barred;
         if (!has_bit(ignored_checks, slot)) {
             nodes &= check->passing & ~check->bar.contenders;

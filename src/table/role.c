@@ -3,7 +3,7 @@
 
 #include "table/role.h"
 
-static uint64_t keep_admitted_nodes(const struct table *table, uint64_t nodes)
+uint64_t role_keep_admitted_nodes(const struct table *table, uint64_t nodes)
 {
     uint64_t admitted = 0;
 
@@ -17,19 +17,46 @@ static uint64_t keep_admitted_nodes(const struct table *table, uint64_t nodes)
 
 uint64_t role_find_holders(const struct table *table, const struct check *check)
 {
-    return keep_admitted_nodes(table, check->passing);
+    return role_keep_admitted_nodes(table, check->passing);
+}
+
+bool role_is_duplicated(const struct check_spec *spec, uint64_t passing, uint64_t contenders)
+{
+    uint64_t switching = spec->kind == CHECK_EXEC ? contenders : 0;
+
+    return __builtin_popcountll(passing & ~switching) > 1;
+}
+
+uint64_t role_select_dead_replicas(const struct role_state *state, uint64_t down)
+{
+    /* Without a known replica, the program may be one that cannot tell a replica from a stopped server. */
+    return state->known_replicas != 0 ? down & ~state->primary & ~state->barred : 0;
+}
+
+uint64_t role_find_dead_replicas(const struct check *check)
+{
+    return role_select_dead_replicas(&check->bar, check->failing & ~check->replicas & ~check->unknown);
+}
+
+uint64_t role_find_busy_nodes(const struct check *check)
+{
+    /* An owner that has not passed since the check was added is not recorded as the primary. */
+    uint64_t primary = check->bar.primary != 0 ? check->bar.primary : ~check->bar.barred;
+
+    return check->unknown & primary & ~check->bar.retired;
 }
 
 bool role_find_alarm(const struct table *table, const struct check *check, enum alarm *ret)
 {
-    if (!check->spec.role || keep_admitted_nodes(table, check->passing | check->failing) == 0) {
+    if (!check->spec.role || role_keep_admitted_nodes(table, check->passing | check->failing) == 0) {
         return false;
     }
     uint64_t holders = role_find_holders(table, check);
     if ((holders & ~check->bar.barred) == 0) {
         *ret = ALARM_NONE_PASSES;
     } else {
-        *ret = __builtin_popcountll(holders) == 1 ? ALARM_OFF : ALARM_SEVERAL_PASS;
+        *ret =
+            role_is_duplicated(&check->spec, holders, check->bar.contenders) ? ALARM_SEVERAL_PASS : ALARM_OFF;
     }
     return true;
 }

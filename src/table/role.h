@@ -7,8 +7,26 @@
 
 #include "table/table.h"
 
-/* Returns the set of admitted nodes that pass the check. The results of other nodes are out of date. */
+/* Returns those of the nodes that are admitted, and are no witnesses. The results of others are out of date.
+ */
+uint64_t role_keep_admitted_nodes(const struct table *table, uint64_t nodes);
+
+/* Returns the set of admitted nodes that pass the check. */
 uint64_t role_find_holders(const struct table *table, const struct check *check);
+
+/* Returns whether too many of the servers in `passing` have the role. With a program, a contender is part of
+ * a switchover until it is barred. */
+bool role_is_duplicated(const struct check_spec *spec, uint64_t passing, uint64_t contenders);
+
+/* Returns those of the servers in `down` that should be replicas. */
+uint64_t role_select_dead_replicas(const struct role_state *state, uint64_t down);
+
+/* Returns the nodes that should be replicas, but have last said `down`. */
+uint64_t role_find_dead_replicas(const struct check *check);
+
+/* Returns the primaries that keep their VIPs although they fail the check, because they only say `unknown`.
+ */
+uint64_t role_find_busy_nodes(const struct check *check);
 
 /* Stores in `*ret` whether no node or several nodes have the role. A barred node (table/role_bar.h)
  * alone does not have it. Returns false if the check is no role check, or if no admitted node has a result.

@@ -1,74 +1,149 @@
-/* This file decides which nodes and backends may be stale primaries. See role_bar.h. */
+/* This file gives the rule for roles its input from the table, and stores its decision. See role_bar.h. */
 
 #include "table/role_bar.h"
 
+#include <string.h>
+
 #include "table/role.h"
 #include "table/service/service_pool.h"
+#include "table/stored/older_roles.h"
 
-static const unsigned FAMILIES[] = {4, 6};
+bool role_bar_uses_program_rules(const struct check_spec *spec, uint32_t format)
+{
+    return spec->kind == CHECK_EXEC && format >= ROLE_ANSWERS_FORMAT;
+}
 
 /* ------------------------------------------------------------------ nodes */
 
-/* Returns the nodes that could take a VIP of the check from an owner that is in `owners`. */
-static uint64_t find_possible_successors(const struct table *table, int slot, uint64_t owners)
+static uint64_t find_admitted_nodes(const struct table *table)
 {
-    const struct role_bar *bar = &table->checks[slot].bar;
-    uint64_t successors = 0;
-
-    owners &= ~(bar->contenders | bar->barred);
-    FOR_VIPS(at, vip, table) {
-        if (vip->owner == SLOT_NONE || !has_bit(owners, vip->owner) ||
-            !has_bit(table_checks_of(table, vip) & table->required, slot)) {
-            continue;
-        }
-        uint64_t allowed = vip->settings.nodes != 0 ? vip->settings.nodes : UINT64_MAX;
-        successors |= allowed & ~(UINT64_C(1) << vip->owner);
-    }
-    return successors;
-}
-
-void role_bar_update_contenders(struct table *table)
-{
-    uint64_t members = 0;
     uint64_t admitted = 0;
 
-    if (table->roles == 0 || table->format < ROLE_BAR_FORMAT) {
+    FOR_EACH_NODE(slot, node, table) {
+        admitted |= (uint64_t)(node->status == NODE_ADMITTED) << slot;
+    }
+    return admitted;
+}
+
+/* Returns the members that can run a check. */
+static uint64_t find_servers(const struct table *table)
+{
+    uint64_t servers = 0;
+
+    FOR_EACH_NODE(slot, node, table) {
+        servers |= (uint64_t)!node->witness << slot;
+    }
+    return servers;
+}
+
+/* Adds a pool, and merges it with those that share a node with it. */
+static void add_pool(struct role_input *input, uint64_t nodes)
+{
+    unsigned n_kept = 0;
+
+    if (nodes == 0) {
         return;
     }
-    FOR_EACH_NODE(slot, node, table) {
+    for (unsigned i = 0; i < input->n_pools; i++) {
+        if ((input->pools[i] & nodes) != 0) {
+            nodes |= input->pools[i];
+        } else {
+            input->pools[n_kept++] = input->pools[i];
+        }
+    }
+    input->pools[n_kept] = nodes;
+    input->n_pools = n_kept + 1;
+}
+
+/* VIPs on separate nodes can share a check, so each of their sets of nodes has its own primary. */
+static struct role_decision decide_nodes(const struct table *table, int slot, uint64_t chosen)
+{
+    const struct check *check = &table->checks[slot];
+    struct role_input input = {.passing = check->passing,
+                               .failing = check->failing,
+                               .replicas = check->replicas,
+                               .unknown = check->unknown,
+                               .chosen = chosen,
+                               .is_program = role_bar_uses_program_rules(&check->spec, table->format)};
+    uint64_t servers = find_servers(table);
+    uint64_t pooled = 0;
+
+    FOR_VIPS(at, vip, table) {
+        if (has_bit(table_checks_of(table, vip) & table->required, slot)) {
+            uint64_t allowed = vip->settings.nodes != 0 ? vip->settings.nodes & servers : servers;
+
+            add_pool(&input, allowed);
+            pooled |= allowed;
+            input.owners |= vip->owner != SLOT_NONE ? UINT64_C(1) << vip->owner : 0;
+        }
+    }
+    /* A primary that the VIPs no longer allow does not run the check, and must still get a successor. */
+    input.pools[0] |= check->bar.primary & ~pooled;
+    input.absent = ~(pooled & find_admitted_nodes(table));
+    return role_decide(&check->bar, &input);
+}
+
+/* Returns whether the rule would change nothing. That is the usual case, and saves a scan of all VIPs. */
+static bool is_settled(const struct table *table, const struct check *check)
+{
+    const struct role_state *bar = &check->bar;
+
+    return role_find_holders(table, check) == bar->primary && (bar->retired | bar->contenders) == 0 &&
+           (check->replicas & (bar->barred | ~bar->known_replicas)) == 0;
+}
+
+/* A new node must inherit nothing from the removed one whose slot it gets. */
+static void forget_removed_nodes(struct table *table, struct check *check)
+{
+    uint64_t members = 0;
+
+    FOR_NODES(slot, table) {
         members |= UINT64_C(1) << slot;
-        admitted |= (uint64_t)(node->status == NODE_ADMITTED) << slot;
+    }
+    check->bar.barred &= members;
+    if (table->format < ROLE_ANSWERS_FORMAT) {
+        return;
+    }
+    check->bar.primary &= members;
+    check->bar.retired &= members;
+    check->bar.known_replicas &= members;
+    check->passing &= members;
+    check->failing &= members;
+    check->replicas &= members;
+    check->unknown &= members;
+}
+
+void role_bar_update_checks(struct table *table)
+{
+    if (table->format < ROLE_BAR_FORMAT) {
+        return;
     }
     FOR_BITS(slot, table->roles) {
         struct check *check = &table->checks[slot];
-        uint64_t passing = role_find_holders(table, check);
-        uint64_t newcomers = passing & ~check->bar.seen_passing;
-        uint64_t contenders = (check->bar.contenders | newcomers) & passing & ~check->bar.barred;
 
-        /* An owner without a result counts too, because it keeps its VIP after a restart of its daemon. */
-        if (contenders != 0) {
-            contenders &= find_possible_successors(table, slot, admitted & ~check->failing);
+        forget_removed_nodes(table, check);
+        if (table->format < ROLE_ANSWERS_FORMAT) {
+            older_roles_update_contenders(table, slot, find_admitted_nodes(table));
+            continue;
         }
-        check->bar.contenders = contenders;
-        check->bar.seen_passing = passing;
-        check->bar.barred &= members;
+        check->seen_passing = 0;
+        if (!is_settled(table, check)) {
+            check->bar = decide_nodes(table, slot, 0).state;
+        }
     }
 }
 
 struct role_evidence role_bar_observe_nodes(const struct table *table, int slot)
 {
-    const struct check *check = &table->checks[slot];
-    uint64_t demoted = 0;
+    const struct role_state *bar = &table->checks[slot].bar;
 
-    if ((check->bar.contenders | check->bar.barred) == 0) {
-        return (struct role_evidence){0};
+    if ((bar->contenders | bar->barred) == 0) {
+        return (struct role_evidence){};
     }
-    FOR_BITS(node, check->bar.barred & check->failing) {
-        demoted |= (uint64_t)(table->nodes[node].status == NODE_ADMITTED) << node;
+    if (table->format < ROLE_ANSWERS_FORMAT) {
+        return older_roles_observe_nodes(table, slot, find_admitted_nodes(table));
     }
-    uint64_t successors = find_possible_successors(table, slot, role_find_holders(table, check));
-    return (struct role_evidence){.overlapping = check->bar.contenders & successors,
-                                  .demoted = demoted & successors};
+    return decide_nodes(table, slot, 0).evidence;
 }
 
 uint64_t role_bar_find_checks(const struct table *table, const struct vip *vip, int node)
@@ -101,46 +176,103 @@ static uint64_t get_checks_of_vip_and_group(const struct table *table, const str
     return checks;
 }
 
-bool role_bar_lift(struct table *table, const struct vip *vip, int node)
+uint64_t role_bar_find_checks_to_lift(const struct table *table, const struct vip *vip, int node)
 {
-    bool has_changed = false;
+    uint64_t checks = 0;
 
     FOR_BITS(slot, get_checks_of_vip_and_group(table, vip) & table->roles) {
-        struct role_bar *bar = &table->checks[slot].bar;
+        const struct role_state *bar = &table->checks[slot].bar;
 
-        has_changed |= has_bit(bar->barred | bar->contenders, node);
-        bar->barred &= ~(UINT64_C(1) << node);
-        bar->contenders &= ~(UINT64_C(1) << node);
+        checks |= (uint64_t)has_bit(bar->barred | bar->contenders, node) << slot;
     }
-    return has_changed;
+    return checks;
+}
+
+bool role_bar_lift(struct table *table, const struct vip *vip, int node)
+{
+    const uint64_t bit = UINT64_C(1) << node;
+    const uint64_t checks = role_bar_find_checks_to_lift(table, vip, node);
+
+    FOR_BITS(slot, checks) {
+        struct check *check = &table->checks[slot];
+
+        check->bar.barred &= ~bit;
+        check->bar.contenders &= ~bit;
+        if (table->format >= ROLE_ANSWERS_FORMAT) {
+            check->bar = decide_nodes(table, slot, role_find_holders(table, check) & bit).state;
+        }
+    }
+    return checks != 0;
 }
 
 /* ------------------------------------------------------------------ backends */
 
+struct role_state role_bar_get_state_of_backends(const struct service *service)
+{
+    struct role_state state = {};
+
+    for (int i = 0; i < service->n_backends; i++) {
+        const struct backend *backend = &service->backends[i];
+
+        state.primary |= (uint64_t)backend->owns_role << i;
+        state.retired |= (uint64_t)backend->is_retired << i;
+        state.barred |= (uint64_t)backend->is_barred << i;
+        state.known_replicas |= (uint64_t)backend->is_known_replica << i;
+    }
+    return state;
+}
+
+bool role_bar_set_state_of_backends(struct service *service, const struct role_state *state)
+{
+    const struct role_state before = role_bar_get_state_of_backends(service);
+
+    for (int i = 0; i < service->n_backends; i++) {
+        struct backend *backend = &service->backends[i];
+
+        backend->owns_role = has_bit(state->primary, i);
+        backend->is_retired = has_bit(state->retired, i);
+        backend->is_barred = has_bit(state->barred, i);
+        backend->is_known_replica = has_bit(state->known_replicas, i);
+    }
+    const struct role_state after = role_bar_get_state_of_backends(service);
+    return memcmp(&before, &after, sizeof before) != 0;
+}
+
 uint32_t role_bar_get_barred_backends(const struct service *service)
 {
-    uint32_t barred = 0;
-
-    for (int i = 0; i < service->n_backends; i++) {
-        barred |= (uint32_t)service->backends[i].is_barred << i;
-    }
-    return barred;
+    return (uint32_t)role_bar_get_state_of_backends(service).barred;
 }
 
-uint32_t role_bar_get_owning_backends(const struct service *service)
+/* Each address family has its own primary. A backup has no role. */
+static struct role_input make_input_of_backends(const struct service *service,
+                                                const struct service_health *health, uint32_t format)
 {
-    uint32_t owners = 0;
+    uint32_t ordinary = ~service_get_backup_backends(service);
 
-    for (int i = 0; i < service->n_backends; i++) {
-        owners |= (uint32_t)service->backends[i].owns_role << i;
-    }
-    return owners;
+    return (struct role_input){
+        .pools = {service_get_backends_of_family(service, 4) & ordinary,
+                  service_get_backends_of_family(service, 6) & ordinary},
+        .n_pools = 2,
+        .passing = health->passing,
+        .failing = health->failing,
+        .replicas = health->replicas,
+        .unknown = health->unknown,
+        .is_program = role_bar_uses_program_rules(&service->check, format),
+    };
 }
 
-/* Returns the backends of one address family that can have the role. */
-static uint32_t get_pool(const struct service *service, unsigned family)
+struct role_decision role_bar_decide_backends(const struct service *service,
+                                              const struct service_health *health, uint32_t format)
 {
-    return service_get_backends_of_family(service, family) & ~service_get_backup_backends(service);
+    const struct role_state state = role_bar_get_state_of_backends(service);
+    const struct role_input input = make_input_of_backends(service, health, format);
+    struct role_decision decision = role_decide(&state, &input);
+
+    if (format < ROLE_ANSWERS_FORMAT) {
+        decision.state.retired = 0;
+        decision.state.known_replicas = 0;
+    }
+    return decision;
 }
 
 uint32_t role_bar_find_excluded_backends(const struct service *service, const struct service_health *health)
@@ -148,56 +280,41 @@ uint32_t role_bar_find_excluded_backends(const struct service *service, const st
     if (!service->check.role) {
         return 0;
     }
-    uint32_t excluded = role_bar_get_barred_backends(service);
-    uint32_t owners = role_bar_get_owning_backends(service) & ~health->failing;
+    const struct role_state stored = role_bar_get_state_of_backends(service);
+    const struct role_input input = make_input_of_backends(service, health, FORMAT_LAST);
+    const struct role_state state = role_decide(&stored, &input).state;
+    uint64_t excluded = state.barred;
 
-    FOR_ALL(family, FAMILIES) {
-        uint32_t pool = get_pool(service, *family);
-
-        if ((pool & owners) != 0) {
-            excluded |= pool & ~owners;
+    FOR_FIRST(pool, input.pools, input.n_pools) {
+        if ((*pool & state.primary & ~input.failing) != 0) {
+            excluded |= *pool & ~state.primary;
         }
     }
-    return excluded;
+    return (uint32_t)excluded;
 }
 
-uint32_t role_bar_choose_owning_backends(const struct service *service, const struct service_health *health)
+uint32_t role_bar_find_busy_backends(const struct service *service, const struct service_health *health)
 {
-    uint32_t owners = role_bar_get_owning_backends(service);
-    uint32_t eligible = health->passing & ~role_bar_find_excluded_backends(service, health);
-
-    FOR_ALL(family, FAMILIES) {
-        uint32_t pool = get_pool(service, *family);
-
-        if ((pool & eligible) != 0) {
-            owners = (owners & ~pool) | UINT32_C(1) << __builtin_ctz(pool & eligible);
-        }
+    if (!service->check.role || health->unknown == 0) {
+        return 0;
     }
-    return owners;
+    const struct role_state state = role_bar_decide_backends(service, health, FORMAT_LAST).state;
+    return (uint32_t)(state.primary & ~state.retired) & health->unknown;
 }
 
-struct role_evidence role_bar_observe_backends(const struct service *service,
-                                               const struct service_health *health)
+void role_bar_lift_from_backend(struct service *service, int index, uint32_t format)
 {
-    uint32_t owners = role_bar_get_owning_backends(service);
-    uint32_t barred = role_bar_get_barred_backends(service);
-    struct role_evidence evidence = {0};
+    struct backend *backend = &service->backends[index];
 
-    FOR_ALL(family, FAMILIES) {
-        uint32_t pool = get_pool(service, *family);
-
-        if ((pool & owners & health->passing) != 0) {
-            evidence.overlapping |= pool & health->passing & ~owners & ~barred;
-            evidence.demoted |= pool & health->failing & barred;
-        }
+    backend->is_barred = false;
+    /* A failing backend must not displace a working primary. A drained one has no recorded result. */
+    if (format >= ROLE_ANSWERS_FORMAT && (backend->has_failed || backend->draining)) {
+        return;
     }
-    return evidence;
-}
+    const struct role_state stored = role_bar_get_state_of_backends(service);
+    struct role_input input = make_input_of_backends(service, &(struct service_health){}, format);
 
-void role_bar_lift_from_backend(struct service *service, int index)
-{
-    FOR_BITS(i, get_pool(service, service->backends[index].at.addr.family)) {
-        service->backends[i].owns_role = i == index;
-    }
-    service->backends[index].is_barred = false;
+    input.chosen = UINT64_C(1) << index;
+    const struct role_state state = role_decide(&stored, &input).state;
+    (void)role_bar_set_state_of_backends(service, &state); /* The caller records the change. */
 }

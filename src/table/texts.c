@@ -281,6 +281,8 @@ const char *history_kind_text(enum history_kind kind)
         return "role-gained";
     case HISTORY_ROLE_LOST:
         return "role-lost";
+    case HISTORY_ROLE_UNBARRED:
+        return "role-unbarred";
     case HISTORY_ROLE_MISSING:
         return "role-missing";
     case HISTORY_ROLE_MISSING_END:

@@ -60,6 +60,8 @@ uint32_t format_since(enum command_type type)
         return 9;
     case COMMAND_UNDO:
         return UNDO_FORMAT;
+    case COMMAND_UNBAR:
+        return ROLE_ANSWERS_FORMAT;
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:
         return FORMAT_LAST;

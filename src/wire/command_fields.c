@@ -169,7 +169,14 @@ static FIELDS(ALARM,
     UINT(command, alarm.failed_backends),
     UINT(command, alarm.owning_backends, .since = ROLE_BAR_FORMAT),
     UINT(command, alarm.bars_begun, .since = ROLE_BAR_FORMAT),
-    UINT(command, alarm.bars_ended, .since = ROLE_BAR_FORMAT));
+    UINT(command, alarm.bars_ended, .since = ROLE_BAR_FORMAT),
+    UINT(command, alarm.retired_backends, .since = ROLE_ANSWERS_FORMAT),
+    UINT(command, alarm.known_replicas, .since = ROLE_ANSWERS_FORMAT));
+
+static FIELDS(UNBAR,
+    TEXT(command, unbar.check),
+    NODE(command, unbar.node),
+    UINT(command, unbar.id));
 
 static FIELDS(LONG_LEASE, UINT(command, long_lease.index));
 
@@ -211,7 +218,9 @@ static FIELDS(HEALTH,
     UINT(command, health.id),
     UINT(command, health.checks),
     UINT(command, health.passing),
-    UINT(command, health.failing));
+    UINT(command, health.failing),
+    UINT(command, health.replicas, .since = ROLE_ANSWERS_FORMAT),
+    UINT(command, health.unknown, .since = ROLE_ANSWERS_FORMAT));
 
 static FIELDS(SERVICE_SET,
     UINT(command, service.changed),
@@ -475,6 +484,7 @@ const struct field *command_get_field_table(uint64_t type)
         [COMMAND_SERVING] = SERVING,
         [COMMAND_KINDS] = KINDS,
         [COMMAND_UNDO] = UNDO,
+        [COMMAND_UNBAR] = UNBAR,
 #if VIPD_PRETEND_FORMAT
         [COMMAND_MARK] = MARK,
 #endif

@@ -129,6 +129,8 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, stopped.index),
     PART(heartbeat, stateless, STATELESS_REPORT),
     UINT(heartbeat, trial_index),
+    UINT(heartbeat, replicas, .since = ROLE_ANSWERS_FORMAT),
+    UINT(heartbeat, unknown, .since = ROLE_ANSWERS_FORMAT),
 #if VIPD_PRETEND_FORMAT
     UINT(heartbeat, format, .since = FORMAT_LAST), /* a pretended next version says one thing more */
 #endif

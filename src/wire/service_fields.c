@@ -93,7 +93,9 @@ static FIELDS(BACKEND_FIELDS,
     BOOL(backend, is_barred, .since = ROLE_BAR_FORMAT),
     UINT_UPTO(backend, node, NODES_MAX, .since = HOST_BACKENDS_FORMAT),
     UINT(backend, deadline_ms, .since = HOST_BACKENDS_FORMAT),
-    UINT(backend, deadline_index, .since = HOST_BACKENDS_FORMAT));
+    UINT(backend, deadline_index, .since = HOST_BACKENDS_FORMAT),
+    BOOL(backend, is_retired, .since = ROLE_ANSWERS_FORMAT),
+    BOOL(backend, is_known_replica, .since = ROLE_ANSWERS_FORMAT));
 
 static FIELDS(BACKENDS_FIELDS, LIST(service, backends, n_backends, BACKENDS_MAX, BACKEND_FIELDS));
 /* clang-format on */

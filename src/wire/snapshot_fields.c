@@ -141,9 +141,14 @@ FIELDS(SNAPSHOT_CHECK,
     UINT(check, passing),
     UINT(check, failing),
     UINT_UPTO(check, alarm, ALARM_SEVERAL_PASS, .since = 6),
-    UINT(check, bar.seen_passing, .since = ROLE_BAR_FORMAT),
+    UINT(check, seen_passing, .since = ROLE_BAR_FORMAT, .until = ROLE_BAR_FORMAT),
     UINT(check, bar.contenders, .since = ROLE_BAR_FORMAT),
-    UINT(check, bar.barred, .since = ROLE_BAR_FORMAT));
+    UINT(check, bar.barred, .since = ROLE_BAR_FORMAT),
+    UINT(check, bar.primary, .since = ROLE_ANSWERS_FORMAT),
+    UINT(check, bar.retired, .since = ROLE_ANSWERS_FORMAT),
+    UINT(check, bar.known_replicas, .since = ROLE_ANSWERS_FORMAT),
+    UINT(check, replicas, .since = ROLE_ANSWERS_FORMAT),
+    UINT(check, unknown, .since = ROLE_ANSWERS_FORMAT));
 
 FIELDS(SNAPSHOT_VIP,
     BOOL(vip, deleted),

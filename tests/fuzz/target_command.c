@@ -93,6 +93,7 @@ static size_t take_array(struct command *command, const void **ret_array, size_t
     case COMMAND_SERVICE_DRAIN:
     case COMMAND_TIMING_DONE:
     case COMMAND_UNDO:
+    case COMMAND_UNBAR:
     case COMMAND_KINDS:
     case COMMAND_TUNE:
     case COMMAND_OUTAGE:

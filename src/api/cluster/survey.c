@@ -59,7 +59,6 @@ static uint64_t find_nodes_without_role(const struct table *table, const struct 
     uint64_t nodes = 0;
 
     FOR_BITS(check, roles) {
-        nodes |= table->checks[check].bar.barred;
         FOR_NODES(node, table) {
             nodes |= (uint64_t)has_bit(survey->unrunnable[node], check) << node;
         }

@@ -123,6 +123,10 @@ static bool is_noop_command(const struct table *table, const struct command *com
     if (command->type == COMMAND_SERVICE_DRAIN) {
         return api_is_backend_drained_as_wanted(table, command);
     }
+    if (command->type == COMMAND_UNBAR) {
+        return !has_bit(table->checks[table_check_by_name(table, command->unbar.check)].bar.barred,
+                        command->unbar.node);
+    }
     if (command->type == COMMAND_NODE_REMOVE) {
         return table->nodes[command->node_remove.node].removing;
     }

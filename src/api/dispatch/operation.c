@@ -77,6 +77,7 @@ static const struct api_operation OPERATIONS[] = {
     { "group.show", API_READ, .read = api_show_group },
     { "group.set", API_CHANGE, .translate = api_change_group },
     { "check.own", API_OWN, .read = api_list_local_check_results },
+    { "check.unbar", API_CHANGE, .translate = api_unbar_node },
     { "hook.own", API_OWN, .read = api_list_local_hook_runs },
     { "service.report", .kind = API_REPORT },
     { "clients.report", .kind = API_REPORT },

@@ -228,7 +228,7 @@ static int resolve_restored_pin(const struct api_call *call, const struct vip *v
     int to = api_resolve_owner_node(call, name);
 
     /* A pin ends a bar, and a backup is no evidence about the server's present data. */
-    if (to == SLOT_NONE || role_bar_find_checks(call->table, vip, to) == 0) {
+    if (to == SLOT_NONE || role_bar_find_checks_to_lift(call->table, vip, to) == 0) {
         return to;
     }
     api_reject(call, ERROR_UNSAFE, "vipctl status explains the bar",

@@ -313,6 +313,10 @@ const struct event_kind EVENT_KINDS[] = {
         .message = "check $: node @ no longer has the role",
         .flags = EVENT_NOTIFIED | EVENT_ON_NODE,
     },
+    [HISTORY_ROLE_UNBARRED] = {
+        .message = "check $: the bar of node @ was ended",
+        .flags = EVENT_NOTIFIED | EVENT_ON_NODE,
+    },
     [HISTORY_ROLE_MISSING] = {
         .message = "check $: no node has the role",
         .flags = EVENT_NOTIFIED | EVENT_BEGINS_PROBLEM,

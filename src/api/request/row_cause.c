@@ -43,8 +43,8 @@ const char *api_backend_cause_to_string(enum backend_cause cause)
         /** The backend passes its health check, but leaves connections of clients unanswered. */
         return "unanswered";
     case BACKEND_CAUSE_ROLE_BARRED:
-        /** The backend began to pass a role check while another one passed it, so it may be a [stale
-         * primary](../recipes/databases.md#when-a-former-primary-returns). */
+        /** The backend is a former primary, or passes a role check beside the primary, so it may be a [stale
+         * primary](../repair/bars.md). */
         return "role-barred";
     }
     return NULL;

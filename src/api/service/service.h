@@ -24,6 +24,8 @@ struct api_backend_report
 {
     struct endpoint at;
     enum api_backend_health verdict;
+    bool says_replica;        /* It fails a role check with the answer `replica`. */
+    bool says_unknown;        /* It fails a role check with the answer `unknown`. */
     int64_t since_ms;         /* Unix time at which `verdict` last changed, or 0 if unknown */
     bool failing;             /* true if the last check failed, so that `verdict` may change soon */
     uint32_t open;            /* open connections through the reporting node */

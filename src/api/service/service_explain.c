@@ -28,6 +28,9 @@ static enum backend_cause classify_backend_use(const struct service *service,
     if (service->backends[index].draining || (service->backends[index].is_resting && !has_bit(used, index))) {
         return BACKEND_CAUSE_DRAINED;
     }
+    if (has_bit(used & role_bar_find_busy_backends(service, health), index)) {
+        return BACKEND_CAUSE_LAST_CHECK_FAILED;
+    }
     if (has_bit(health->failing, index)) {
         return has_bit(used, index) ? BACKEND_CAUSE_ALL_FAILED : BACKEND_CAUSE_CHECK_FAILS;
     }

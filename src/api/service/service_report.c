@@ -62,6 +62,8 @@ struct service_health api_get_service_health(const struct service *service,
             break;
         case API_BACKEND_FAILS:
             health.failing |= 1u << i;
+            health.replicas |= (uint32_t)backend->says_replica << i;
+            health.unknown |= (uint32_t)backend->says_unknown << i;
             break;
         case API_BACKEND_UNCHECKED:
             break;
@@ -127,14 +129,15 @@ const struct value *api_encode_service_report(struct value_arena *arena, const c
     FOR_FIRST(backend, report->backends, report->n) {
         value_push(
             arena, rows,
-            value_row(
-                arena,
-                "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, "
-                "lacks_route %d, silent_since_ms %jd, silence_doubtful %d?, unproven %d?, hung %d?, why %s",
-                service_format_endpoint(&backend->at, endpoint), backend->verdict, backend->since_ms,
-                backend->failing, backend->open, backend->rate, backend->unanswered, backend->lacks_route,
-                backend->silent_since_ms, backend->is_silence_doubtful, backend->is_unproven,
-                backend->is_hung, backend->why));
+            value_row(arena,
+                      "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, "
+                      "lacks_route %d, silent_since_ms %jd, silence_doubtful %d?, unproven %d?, hung %d?, "
+                      "replica %d?, unknown %d?, why %s",
+                      service_format_endpoint(&backend->at, endpoint), backend->verdict, backend->since_ms,
+                      backend->failing, backend->open, backend->rate, backend->unanswered,
+                      backend->lacks_route, backend->silent_since_ms, backend->is_silence_doubtful,
+                      backend->is_unproven, backend->is_hung, backend->says_replica, backend->says_unknown,
+                      backend->why));
     }
     value_put(arena, args, "backends", rows);
     return args;
@@ -164,6 +167,8 @@ static bool parse_backend_report(const struct value *row, struct api_backend_rep
     ret->lacks_route = value_get_bool(row, "lacks_route", false);
     ret->silent_since_ms = value_get_int(row, "silent_since_ms", 0);
     ret->is_silence_doubtful = value_get_bool(row, "silence_doubtful", false);
+    ret->says_replica = value_get_bool(row, "replica", false);
+    ret->says_unknown = value_get_bool(row, "unknown", false);
     ret->is_hung = value_get_bool(row, "hung", false);
     ret->is_unproven = value_get_bool(row, "unproven", false);
     memcpy(ret->why, why, MIN(len, sizeof ret->why - 1));

@@ -100,11 +100,10 @@ static const char *describe_pool_problem(const struct api_call *call, const stru
 {
     const struct service *service = &call->table->services[problem->subject];
     const char *family_name = "";
+    const struct service_health health =
+        api_get_service_health(service, api_get_primary_service_report(call, problem->subject));
 
     if (problem->cause == PROBLEM_BACKEND_ROLE_DUPLICATED) {
-        struct service_health health =
-            api_get_service_health(service, api_get_primary_service_report(call, problem->subject));
-
         return api_format(
             call, "%d backends have the role that only one should have",
             __builtin_popcount(service_find_backends_passing_role_check(service, &health, family)));
@@ -115,6 +114,10 @@ static const char *describe_pool_problem(const struct api_call *call, const stru
     if (problem->cause == PROBLEM_BACKENDS_DRAINED) {
         return api_format(call, "every%s backend is drained: new connections %s", family_name,
                           service->refuse ? "are refused" : "get no answer");
+    }
+    if ((role_bar_find_busy_backends(service, &health) & service_get_backends_of_family(service, family)) !=
+        0) {
+        return api_format(call, "the%s primary gives no answer, and keeps its clients", family_name);
     }
     return api_format(call, "every%s backend fails its check%s, so %s", family_name,
                       role_bar_get_barred_backends(service) != 0 ? " or is barred" : "",
@@ -134,6 +137,9 @@ static void add_pool_finding(const struct api_call *call, const struct problem *
     if (problem->cause == PROBLEM_BACKEND_ROLE_DUPLICATED) {
         finding.effect =
             "if this persists, it is a split brain: each may accept writes that the others do not get";
+    }
+    if (problem->cause == PROBLEM_BACKENDS_FAILING && call->table->services[problem->subject].check.role) {
+        finding.advice = "promote a replica with the database's own tools, unless the primary can come back";
     }
     api_add_finding(call,
                     api_format(call, "service %s: %s", name, describe_pool_problem(call, problem, family)),

@@ -96,12 +96,11 @@ static void detect_pool_problems(const struct api_call *call, struct problem_lis
 
     for (size_t i = 0; i < LENGTH(FAMILIES); i++) {
         uint32_t pool = service_get_backends_of_family(service, FAMILIES[i]);
-        uint32_t with_role = service_find_backends_passing_role_check(service, &health, FAMILIES[i]);
 
         drained.in_family[i] = pool != 0 && (service_get_non_draining_backends(service) & pool) == 0;
         failing.in_family[i] =
             !drained.in_family[i] && service_all_backends_failed(service, &health, FAMILIES[i]);
-        split.in_family[i] = __builtin_popcount(with_role) > 1;
+        split.in_family[i] = service_is_role_duplicated(service, &health, FAMILIES[i]);
     }
     add_if_present(call, list, drained, drained.in_family[0] || drained.in_family[1], false);
     add_if_present(call, list, failing, failing.in_family[0] || failing.in_family[1],

@@ -43,7 +43,6 @@
 #include "ownership/standing/standing.h"
 #include "ownership/standing/vip_conditions.h"
 #include "table/history.h"
-#include "table/role.h"
 #include "table/vip/units.h"
 #include "wire/value.h"
 
@@ -311,25 +310,6 @@ static const char *advise_owner_scope(const struct api_call *call, int slot)
     return NULL;
 }
 
-/* `cause` is that of the check's problem, or PROBLEM_OK. */
-static void find_role(const struct api_call *call, int slot, enum problem_cause cause)
-{
-    const struct check *check = &call->table->checks[slot];
-    const char *name = check->spec.name;
-    const char *nodes = api_join_node_names(call, role_find_holders(call->table, check), NAMED);
-    struct finding problem = {.cause = cause, .is_derived = true, .command = api_format(call, "vipctl check show %s", name)};
-
-    if (cause == PROBLEM_ROLE_MISSING) {
-        problem.effect = effect_of_check(call, slot, check->failing);
-        api_add_finding(call, api_format(call, "check %s: no node has the role", name), &problem);
-    } else if (cause == PROBLEM_ROLE_DUPLICATED) {
-        problem.effect = "if this persists, it is a split brain: each of these nodes may accept writes that the others do not get";
-        api_add_finding(call, api_format(call, "check %s: %s have the role that only one node should have", name, nodes), &problem);
-    } else if (nodes[0] != '\0') {
-        api_add_ok_finding(call, CATEGORY_CHECKS, "check %s: only node %s has the role", name, nodes);
-    }
-}
-
 static void find_checks(const struct api_call *call)
 {
     const struct table *table = call->table;
@@ -348,7 +328,7 @@ static void find_checks(const struct api_call *call)
         uint64_t failing = failing_nodes[slot];
 
         if (table->checks[slot].spec.role) {
-            find_role(call, slot, causes[slot]);
+            api_add_role_check_findings(call, slot, causes[slot]);
             continue;
         }
         if (failing == 0) {
@@ -509,7 +489,7 @@ static struct listed_finding *problems_of(const struct api_call *call, int asked
         find_others(call);
         api_add_reachability_findings(call);
         api_add_service_findings(call);
-        api_add_role_bar_findings(call);
+        api_add_backend_role_findings(call);
         api_add_circular_check_findings(call);
         api_add_timing_finding(call);
         api_add_notification_findings(call);

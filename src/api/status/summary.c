@@ -145,6 +145,8 @@ enum remedy_rank
     REMEDY_REPAIRS_INTERFACE, /* That node runs, so nothing else is missing. */
     REMEDY_UNDRAINS_NODE,
     REMEDY_REPAIRS_VIP,
+    REMEDY_PROMOTES, /* Without a primary, nothing else can help. */
+    REMEDY_ENDS_BAR,
 };
 
 static enum remedy_rank rank_remedy(const struct api_call *call, const struct listed_finding *problem,
@@ -155,6 +157,12 @@ static enum remedy_rank rank_remedy(const struct api_call *call, const struct li
     if (problem->details.vip != NULL && streq(problem->details.vip, vip->name)) {
         if (cause == PROBLEM_VIP_UNHELD) {
             return REMEDY_EXPLAINS_VIP;
+        }
+        if (cause == PROBLEM_ROLE_MISSING) {
+            return REMEDY_PROMOTES;
+        }
+        if (cause == PROBLEM_ROLE_BARRED) {
+            return REMEDY_ENDS_BAR;
         }
         return cause != PROBLEM_SERVED_WITHOUT_QUORUM ? REMEDY_REPAIRS_VIP : REMEDY_NONE;
     }
@@ -173,7 +181,7 @@ static enum remedy_rank rank_remedy(const struct api_call *call, const struct li
     return REMEDY_NONE;
 }
 
-/* Returns the problem whose command it advises, or NULL. */
+/* Returns the problem whose remedy it advises, or NULL. */
 static const struct listed_finding *advise_on_outage(const struct api_call *call,
                                                      const struct listed_finding *problems,
                                                      const struct vip *vip, struct summary *summary)
@@ -186,11 +194,15 @@ static const struct listed_finding *advise_on_outage(const struct api_call *call
     for (const struct listed_finding *problem = problems; problem != NULL; problem = problem->next) {
         enum remedy_rank rank = rank_remedy(call, problem, vip);
 
-        if (rank > best_rank && problem->details.command != NULL) {
+        if (rank > best_rank && (problem->details.command != NULL || rank >= REMEDY_PROMOTES)) {
             best_rank = rank;
             best = problem;
             summary->command = problem->details.command;
         }
+    }
+    if (best_rank >= REMEDY_PROMOTES) { /* An administrator must decide which data is right. */
+        summary->advice = api_format(call, "Next: %s", best->details.advice);
+        summary->command = NULL;
     }
     return best;
 }

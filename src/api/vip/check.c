@@ -4,8 +4,10 @@
 
 #include "api/api.h"
 #include "api/problems/own.h"
+#include "api/request/argument.h"
 #include "api/request/attribute.h"
 #include "api/request/call.h"
+#include "api/request/object.h"
 #include "api/request/refusal.h"
 #include "table/attribute/type.h"
 #include "table/vip/refusal.h"
@@ -109,6 +111,36 @@ static struct value *outputs_of(const struct api_call *call, int slot, uint64_t 
     return outputs;
 }
 
+static const char *get_role_answer(const struct table *table, const struct check *check, int node)
+{
+    if (table->nodes[node].status != NODE_ADMITTED) {
+        return "unknown";
+    }
+    if (has_bit(check->passing, node)) {
+        return "primary";
+    }
+    if (has_bit(check->replicas, node)) {
+        return "replica";
+    }
+    return has_bit(check->failing & ~check->unknown, node) ? "down" : "unknown";
+}
+
+static void put_roles(const struct api_call *call, struct value *row, const struct check *check)
+{
+    struct value *roles = value_map(call->arena);
+    struct value *barred = value_array(call->arena);
+
+    FOR_EACH_NODE(slot, node, call->table) {
+        if (!node->witness) {
+            value_put_string(call->arena, roles, node->name, get_role_answer(call->table, check, slot));
+        }
+        if (has_bit(check->bar.barred, slot)) {
+            value_say(call->arena, barred, "%s", node->name);
+        }
+    }
+    value_fill(call->arena, row, "roles %p, barred %p", roles, barred);
+}
+
 struct value *api_make_check_row(const struct api_call *call, int slot)
 {
     const struct table *table = call->table;
@@ -126,6 +158,9 @@ struct value *api_make_check_row(const struct api_call *call, int slot)
         if (!table->nodes[node].witness) {
             value_put_string(call->arena, results, table->nodes[node].name, api_check_result(call, &known, node));
         }
+    }
+    if (spec->role) {
+        put_roles(call, row, &table->checks[slot]);
     }
     return value_fill(call->arena, row, "nodes %p, outputs %p, required_by %p", results, outputs_of(call, slot, known.failing), users_of(call, slot));
 }
@@ -164,4 +199,28 @@ bool api_require_unused_check(const struct api_call *call, const char *name)
                api_format(call, "vipctl check show %s lists what requires it", name),
                "check %s is required by %s%s", name, value_as_string(value_first(users), "?"), users->n > 1 ? " and others" : "");
     return false;
+}
+
+bool api_unbar_node(const struct api_call *call, struct command *command)
+{
+    int slot = api_resolve_name(call, OBJECT_CHECK, api_get_string_arg(call, "name"));
+
+    if (slot == SLOT_NONE) {
+        return false;
+    }
+    const struct check_spec *spec = &call->table->checks[slot].spec;
+    if (!spec->role) {
+        api_reject(call, ERROR_INVALID_ARGUMENT, "vipctl status names the check of each bar", "check %s tests no role, so it bars no node",
+                   spec->name);
+        return false;
+    }
+    int node = api_resolve_node(call, api_get_string_arg(call, "node"));
+    if (node == SLOT_NONE) {
+        return false;
+    }
+    command->type = COMMAND_UNBAR;
+    TEXT_COPY(command->unbar.check, spec->name);
+    command->unbar.node = (int8_t)node;
+    command->unbar.id = call->table->nodes[node].id;
+    return true;
 }

@@ -18,4 +18,7 @@ uint64_t api_get_failing_checks(const struct table *table, const struct vip *vip
  * the request. */
 bool api_require_unused_check(const struct api_call *call, const char *name);
 
+/* Translates "check.unbar" into `command`. Returns false after rejecting the request. */
+bool api_unbar_node(const struct api_call *call, struct command *command);
+
 #endif

@@ -53,6 +53,11 @@ int run_check_del(struct cli *cli)
     return cli_delete(cli, "check.del", "check", "check.show");
 }
 
+int run_check_unbar(struct cli *cli)
+{
+    return cli_change(cli, "check.unbar", args_texts("name", cli->args[0], "node", cli->args[1], NULL), cli->args[1], "no longer barred");
+}
+
 /* --------------------------------------------------------------------------------------------------------- showing */
 
 #define NODES_NAMED 4
@@ -84,6 +89,21 @@ int run_check_list(struct cli *cli)
 {
     return cli_rows(cli, "check.list", NULL, "no checks; to add one: vipctl check add",
                     "NAME:name KIND:kind TARGET:target >EVERY:every_ms FAILS:fails PASSES:passes UNKNOWN:unknown", cell);
+}
+
+/* Returns what a role check says of the node, such as " (replica)" or " (primary, barred)", or "". */
+static const char *describe_role(const struct vipd_value *row, const char *node, char buf[TEXT_SIZE])
+{
+    const char *answer = get_text(vipd_get(row, "roles"), node);
+    bool is_barred = false;
+
+    if (answer[0] == '\0') {
+        return "";
+    }
+    FOR_EACH (barred, vipd_get(row, "barred")) {
+        is_barred |= streq(vipd_text(barred, ""), node);
+    }
+    return text_format(buf, TEXT_SIZE, " (%s%s)", answer, is_barred ? ", barred" : "");
 }
 
 static void show_one(struct cli *cli, const struct vipd_value *row)
@@ -130,7 +150,9 @@ static void show_one(struct cli *cli, const struct vipd_value *row)
     say(cli, "required by: %s\n\n", by);
     FOR_EACH (node, vipd_get(row, "nodes")) {
         const char *result = vipd_text(node, "?"), *output = get_text(vipd_get(row, "outputs"), vipd_key(node));
-        say(cli, "%-16s %s%s%s\n", vipd_key(node), COLOURED(result, text_state_colour(result)), output[0] != '\0' ? ": " : "", text_clean(output, most, sizeof most));
+        char role[TEXT_SIZE];
+        say(cli, "%-16s %s%s%s%s\n", vipd_key(node), COLOURED(result, text_state_colour(result)), describe_role(row, vipd_key(node), role),
+            output[0] != '\0' ? ": " : "", text_clean(output, most, sizeof most));
     }
     if (cli_call(cli, "check.own", NULL, &own) != 0) {
         return;

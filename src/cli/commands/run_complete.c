@@ -107,7 +107,7 @@ static void offer_for(struct cli *cli, struct typed typed, const char *what)
 {
     static const char *const places[][2] = { /* how it begins; an operation that lists the names, or the words */
         { "NODE", "node.list" }, { "A,B", "node.list" }, { "A=100", "node.list" }, { "VIP", "vip.list" }, { "V,W", "vip.list" }, { "GROUP", "group.list" },
-        { "SERVICE", "service.list" }, { "NOTIFICATION", "notify.list" }, { "SEVERITY", "info|warning|critical" }, { "FORMAT", "table|wide|json|jsonl|yaml" },
+        { "CHECK NODE", "check.list" }, { "SERVICE", "service.list" }, { "NOTIFICATION", "notify.list" }, { "SEVERITY", "info|warning|critical" }, { "FORMAT", "table|wide|json|jsonl|yaml" },
         { "STATE", "held|moving|attaching|unheld|disabled" }, { "ROLE", "auto|voter|spare" }, { "POLICY", "defend|yield" },
     };
     const char *comma = strchr(what, ',') != NULL ? strrchr(typed.rest, ',') : NULL, *found = what;
@@ -240,6 +240,8 @@ int run_complete(struct cli *cli)
             offer_explain_argument(cli, typed, plain[1]);
         } else if (command != NULL && n == own + 1 && streq(command->args, "SERVICE BACKEND")) {
             offer_backends(cli, typed, plain[2]);
+        } else if (command != NULL && n == own + 1 && streq(command->args, "CHECK NODE")) {
+            offer_for(cli, typed, "NODE");
         } else if (command != NULL && (n == own || strstr(command->args, "...") != NULL)) {
             offer_for(cli, typed, command->args);
         }

@@ -105,6 +105,7 @@ static const struct phrase EVENT_KINDS[] = {
     {"role-missing-end", "role restored"},
     {"role-split", "role duplicated"},
     {"role-split-end", "duplicate resolved"},
+    {"role-unbarred", "bar ended"},
     {"notify-add", "notification added"},
     {"notify-set", "notification changed"},
     {"notify-delete", "notification deleted"},

@@ -383,7 +383,7 @@ static const struct command table[] = {
         "vip move", "VIP...", VIPS, "Move VIPs to another node and pin them there",
         "The VIP is pinned: no preference or rebalancing moves it, until you run vip set --unpin. A fault or\n"
         "a drain still moves it, and removes the pin. A move to a node that is barred as a stale primary ends\n"
-        "that bar (see docs/recipes/databases.md).",
+        "that bar (see docs/repair/bars.md).",
         "  vipctl vip move web --to b --wait\n  vipctl vip move web\n", move_options, 1, CLI_WORDS_MAX, true,
         run_vip_move,
     },
@@ -515,7 +515,7 @@ static const struct command table[] = {
         "service undrain", "SERVICE BACKEND", SERVICES, "Send new connections to a backend again",
         "The backend gets new connections as soon as it passes a health check that started after this\n"
         "command. With --wait, the command returns only then. With --force, a backend that is barred as a\n"
-        "stale primary gets the role, and all clients (see docs/recipes/databases.md).",
+        "stale primary loses that bar, and gets all clients if it passes its check (see docs/repair/bars.md).",
         "  vipctl service undrain web 10.0.0.11 --wait --timeout 2m\n  vipctl service undrain --all 10.0.0.11 --wait\n",
         service_undrain_options, 1, 2, true, run_service_undrain,
     },
@@ -538,6 +538,13 @@ static const struct command table[] = {
         "check del", "NAME...", CHECKS, "Delete health checks",
         "The command is refused (exit code 7) while a VIP or group requires the check.",
         "  vipctl check del haproxy\n", NULL, 1, CLI_WORDS_MAX, true, run_check_del,
+    },
+    {
+        "check unbar", "CHECK NODE", CHECKS, "End the bar of a node that may be a stale primary",
+        "A role check bars a former primary until it says that it is a replica. Run this command only if the\n"
+        "node has the right data, or has become a replica. It takes no VIP from a primary that passes the\n"
+        "check. See docs/repair/bars.md.",
+        "  vipctl check unbar primary a\n", NULL, 2, 2, true, run_check_unbar,
     },
     {
         "check list", "", CHECKS, "List the health checks and where they fail", NULL,

@@ -109,7 +109,8 @@ static void on_result(void *ud, const struct check_result *result)
     }
     bool is_denied = result->outcome == CHECK_DENIED;
     POST_EVENT(health->context, EV_HEALTH,
-               .health = {.check = watch->check, .changed = watch->changed, .passed = passed, .is_denied = is_denied, .return_index = watch->return_index});
+               .health = {.check = watch->check, .changed = watch->changed, .passed = passed, .answer = check_get_role_answer(result->outcome),
+                          .is_denied = is_denied, .return_index = watch->return_index});
 }
 
 static void prepare_job(void *ud, struct check_job *job)

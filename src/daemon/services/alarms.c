@@ -100,8 +100,11 @@ static void debounce_bars(const struct alarms *alarms, struct observed_role *obs
                           const struct check_spec *spec, struct role_evidence evidence,
                           struct alarm_command *command)
 {
-    uint64_t time_to_fail_ms = compute_role_change_delay_ms(spec->every_ms, spec->timeout_ms, spec->fall, 0);
+    uint64_t overlap_ms = compute_role_change_delay_ms(spec->every_ms, spec->timeout_ms, spec->fall, 0);
 
+    if (role_bar_uses_program_rules(spec, alarms->context->table->format)) {
+        overlap_ms = MAX(overlap_ms, ROLE_BAR_OVERLAP_MS);
+    }
     if (observed->last_poll + 1 != alarms->n_polls || observed->changed != command->changed) {
         observed->evidence = (struct role_evidence){0};
     }
@@ -116,7 +119,7 @@ static void debounce_bars(const struct alarms *alarms, struct observed_role *obs
             observed->since_ms[server] = alarms->polled_ms;
         }
         uint64_t lasted_ms = alarms->polled_ms - observed->since_ms[server];
-        if (has_bit(evidence.overlapping, server) && lasted_ms >= time_to_fail_ms) {
+        if (has_bit(evidence.overlapping, server) && lasted_ms >= overlap_ms) {
             command->bars_begun |= UINT64_C(1) << server;
         }
         if (has_bit(evidence.demoted, server) && lasted_ms >= ROLE_BAR_EXPIRY_MS) {
@@ -181,6 +184,27 @@ static const struct api_service_report *find_report_of_owner(const struct alarms
     return NULL;
 }
 
+/* Puts the roles of the service's backends into `command`. Returns whether they differ from the table's. */
+static bool decide_roles_of_backends(struct alarms *alarms, int slot, const struct service_health *health,
+                                     struct alarm_command *command)
+{
+    const struct table *table = alarms->context->table;
+    const struct service *service = &table->services[slot];
+    const struct role_state stored = role_bar_get_state_of_backends(service);
+    const struct role_decision decision = role_bar_decide_backends(service, health, table->format);
+    const struct role_state *state = &decision.state;
+
+    command->owning_backends = (uint32_t)state->primary;
+    command->retired_backends = (uint32_t)state->retired;
+    command->known_replicas = (uint32_t)state->known_replicas;
+    command->bars_begun = state->barred & ~stored.barred;
+    command->bars_ended = stored.barred & ~state->barred;
+    debounce_bars(alarms, &alarms->observed->roles_of_services[slot], &service->check, decision.evidence,
+                  command);
+    return changes_bars(command) || state->primary != stored.primary || state->retired != stored.retired ||
+           state->known_replicas != stored.known_replicas;
+}
+
 static void poll_service_alarms(struct alarms *alarms, int slot)
 {
     const struct service *service = &alarms->context->table->services[slot];
@@ -202,20 +226,18 @@ static void poll_service_alarms(struct alarms *alarms, int slot)
                                     .alarm = service->alarm,
                                     .failed_backends = (recorded | failing) & ~health.passing};
     uint64_t delay_ms = 0;
+    bool changes_roles = false;
     enum alarm alarm;
 
     if (check->role) {
         delay_ms = compute_role_change_delay_ms(check->every_ms, check->timeout_ms, check->fall, check->rise);
-        command.owning_backends = role_bar_choose_owning_backends(service, &health);
-        debounce_bars(alarms, &alarms->observed->roles_of_services[slot], check,
-                      role_bar_observe_backends(service, &health), &command);
+        changes_roles = decide_roles_of_backends(alarms, slot, &health, &command);
     }
     if (service_compute_alarm_state(service, &health, &alarm) &&
         debounce_alarm(alarms, &alarms->observed->of_services[slot], alarm, delay_ms)) {
         command.alarm = alarm;
     }
-    if (command.alarm != service->alarm || command.failed_backends != recorded ||
-        command.owning_backends != role_bar_get_owning_backends(service) || changes_bars(&command)) {
+    if (command.alarm != service->alarm || command.failed_backends != recorded || changes_roles) {
         TEXT_COPY(command.name, service->name);
         propose_alarm(alarms, &command);
     }

@@ -73,10 +73,16 @@ bool backend_health_add_result(struct backend_health *health, const struct check
         rise = 1; /* One pass is enough for a new backend, so that it is used soon. */
     }
     health->has_last_run_failed = result->outcome != CHECK_PASSED;
-    /* A role check tests whether the server is, for example, a database's primary. If the server answers with
-     * an HTTP error status, one failed run is enough. */
-    uint8_t fall = check->role && result->outcome == CHECK_DENIED ? 1 : check->fall;
-    bool has_changed = damping_result(damping, result->outcome == CHECK_PASSED, fall, rise, result->now_ms);
+    bool has_changed;
+    if (check->role) {
+        uint8_t fall = result->outcome == CHECK_DENIED ? 1 : check->fall;
+
+        has_changed = damping_add_role_answer(damping, check_get_role_answer(result->outcome), fall, rise,
+                                              result->now_ms);
+    } else {
+        has_changed =
+            damping_result(damping, result->outcome == CHECK_PASSED, check->fall, rise, result->now_ms);
+    }
     update_health_state_reason(health, result);
     if (has_changed) {
         health->counters.changes++;

@@ -184,8 +184,9 @@ static bool awaits_record_of_role(const struct checked_backend *backend)
         return false;
     }
     const struct service_health health = backends_get_service_health(backend->backends, backend->service);
-    uint32_t unrecorded =
-        role_bar_choose_owning_backends(service, &health) & ~role_bar_get_owning_backends(service);
+    uint64_t primary =
+        role_bar_decide_backends(service, &health, backend->backends->context->table->format).state.primary;
+    uint64_t unrecorded = primary & ~role_bar_get_state_of_backends(service).primary;
     return (unrecorded & service_get_backends_of_family(service, backend->status.at.addr.family)) != 0;
 }
 
@@ -351,7 +352,7 @@ static void on_check_result(void *ud, const struct check_result *result)
     }
     if (lacks_vip) {
         record_check_result(
-            backend, CHECK_FAILED,
+            backend, has_passed ? CHECK_FAILED : result->outcome,
             "no answer at the VIP's address: check that the backend has the VIP on its interface lo");
     } else {
         record_check_result(backend, result->outcome, result->detail);
@@ -860,6 +861,18 @@ void backends_offer_trial(struct backends *backends, int slot)
 
 /* ------------------------------------------------------------ Reading the status of services and backends */
 
+/* A failure that only the table records, as after a restart, counts as the answer `unknown`. */
+static void add_role_answer(struct service_health *health, const struct damping *damping, int index)
+{
+    uint32_t failing = health->failing & UINT32_C(1) << index;
+
+    if (damping_fails_with(damping, ROLE_ANSWER_REPLICA)) {
+        health->replicas |= failing;
+    } else if (!damping_fails_with(damping, ROLE_ANSWER_DOWN)) {
+        health->unknown |= failing;
+    }
+}
+
 struct service_health backends_get_service_health(const struct backends *backends, int service)
 {
     const struct service *in_table = &backends->context->table->services[service];
@@ -900,6 +913,9 @@ struct service_health backends_get_service_health(const struct backends *backend
         case DAMPING_FAILS:
             health.failing |= UINT32_C(1) << i;
             break;
+        }
+        if (in_table->check.role && backends->context->table->format >= ROLE_ANSWERS_FORMAT) {
+            add_role_answer(&health, &backend->status.health.damping, i);
         }
     }
     return health;

@@ -75,6 +75,10 @@ static void fill_backend_report(const struct backends_report *report, const stru
 
     ret->at = status->at;
     ret->verdict = convert_verdict_to_api_health(status->health.damping.verdict);
+    if (report->deps.vip_context->table->format >= ROLE_ANSWERS_FORMAT) {
+        ret->says_replica = damping_fails_with(&status->health.damping, ROLE_ANSWER_REPLICA);
+        ret->says_unknown = damping_fails_with(&status->health.damping, ROLE_ANSWER_UNKNOWN);
+    }
     ret->since_ms = status->verdict_since_ms;
     ret->failing = status->health.has_last_run_failed;
     ret->open = status->n_open;

@@ -552,6 +552,9 @@ static struct check_result make_program_result(const struct check_run *run, enum
         result.cannot_run = outcome == CHECK_FAILED;
         return result;
     }
+    if (child->end == CHILD_EXITED && !child->passed) {
+        outcome = check_classify_program_failure(child->output);
+    }
     result = check_make_result(outcome, "%s", child->why);
     result.cannot_run = child->end == CHILD_EXITED && (child->code == SHELL_CANNOT_EXECUTE || child->code == SHELL_NOT_FOUND);
     return result;

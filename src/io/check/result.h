@@ -4,6 +4,7 @@
 /* The result of one run of a health check. */
 
 #include "base/base.h"
+#include "table/role_rule.h"
 
 #define CHECK_DETAIL_SIZE 256
 
@@ -12,6 +13,8 @@ enum check_outcome
     CHECK_PASSED,
     CHECK_DENIED, /* The server has replied with an error status, or without the expected text. */
     CHECK_FAILED,
+    CHECK_REPLICA, /* A program has failed, and its output begins with the word "replica". */
+    CHECK_UNKNOWN, /* Likewise with the word "unknown". */
     CHECK_TIMED_OUT,
     CHECK_NOT_RUN, /* This node could not make the test, so the result says nothing about the server. */
 };
@@ -29,5 +32,11 @@ struct check_result PRINTF(2, 3) check_make_result(enum check_outcome outcome, c
 
 /* Returns CHECK_NOT_RUN if the -errno `err` means that this host lacks a resource, or else CHECK_FAILED. */
 enum check_outcome check_classify_error(int err);
+
+/* Returns the outcome of a program that has exited with an error, and has written `output`. */
+enum check_outcome check_classify_program_failure(const char *output);
+
+/* Returns what a run of a role check says. */
+enum role_answer check_get_role_answer(enum check_outcome outcome);
 
 #endif

@@ -340,7 +340,7 @@ static void on_due(uv_timer_t *timer)
     case SCHEDULE_ENDING:
         check->is_overdue = uv_now(check->handles.loop) - check->result_ms < STUCK_AFTER_MS;
         if (!check->is_overdue) {
-            report_without_run(check, CHECK_FAILED, "the previous run has not finished yet");
+            report_without_run(check, CHECK_TIMED_OUT, "the previous run has not finished yet");
         }
         break;
     }

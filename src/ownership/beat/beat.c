@@ -188,6 +188,8 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .checks = core->table->checks_index,
         .passing = core->health.passing,
         .failing = core->health.failing,
+        .replicas = core->health.replicas,
+        .unknown = core->health.unknown,
         .unconfirmed = health_get_unconfirmed_checks(core),
         .awaited_service = core->health.awaited_service,
         .doubted = doubt_get_own_checks(core, now),

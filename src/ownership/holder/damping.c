@@ -34,3 +34,26 @@ bool damping_result(struct damping *damping, bool passed, uint8_t fall, uint8_t 
     damping->verdict = DAMPING_PASSES;
     return true;
 }
+
+bool damping_add_role_answer(struct damping *damping, enum role_answer answer, uint8_t fall, uint8_t rise, int64_t now_ms)
+{
+    if (answer != ROLE_ANSWER_DOWN) {
+        damping->n_down = 0;
+    } else if (damping->n_down < UINT8_MAX) {
+        damping->n_down++;
+    }
+    if (answer == ROLE_ANSWER_REPLICA) {
+        damping->failure = ROLE_ANSWER_REPLICA;
+        fall = 1;
+    } else if (answer == ROLE_ANSWER_DOWN && (damping->n_down >= fall || damping_fails_with(damping, ROLE_ANSWER_DOWN))) {
+        damping->failure = ROLE_ANSWER_DOWN;
+    } else {
+        damping->failure = ROLE_ANSWER_UNKNOWN;
+    }
+    return damping_result(damping, answer == ROLE_ANSWER_PRIMARY, fall, rise, now_ms);
+}
+
+bool damping_fails_with(const struct damping *damping, enum role_answer answer)
+{
+    return damping->verdict == DAMPING_FAILS && damping->failure == answer;
+}

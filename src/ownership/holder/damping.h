@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "table/role_rule.h"
+
 #define DAMPING_WINDOW_MS 60000 /* without a failure or a hold-down, after which it is no flapping */
 #define DAMPING_FREE 2          /* times that it may fail in a row without a hold-down */
 #define DAMPING_HOLD_MS 5000    /* the first hold-down; each further one is twice as long ... */
@@ -27,10 +29,19 @@ struct damping
     bool last;        /* ... and what they were */
     uint16_t n_fails; /* verdicts `fails` in a row */
     int64_t failed_ms; /* the last of them */
+    enum role_answer failure; /* what a role check says while its verdict is `fails` */
+    uint8_t n_down;           /* its runs in a row that have said `down`, up to 255 */
 };
 
 /* Takes in one result at now_ms (any clock that does not go back); whether the verdict changed. fall, rise: 1..255. */
 bool damping_result(struct damping *damping, bool passed, uint8_t fall, uint8_t rise, int64_t now_ms);
+
+/* Takes in one run of a role check, and returns whether the verdict has changed. A server that says `replica` is
+ * believed at once, and only until its next run. The answer `down` needs `fall` runs in a row, and any doubt is `unknown`. */
+bool damping_add_role_answer(struct damping *damping, enum role_answer answer, uint8_t fall, uint8_t rise, int64_t now_ms);
+
+/* Returns whether the verdict of a role check is `fails`, with this answer. */
+bool damping_fails_with(const struct damping *damping, enum role_answer answer);
 
 /* When it may pass again, on the same clock; 0 = it is not held down. */
 int64_t damping_hold_ms(const struct damping *damping);

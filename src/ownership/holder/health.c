@@ -27,6 +27,8 @@ static void forget(struct core *core, int check)
     memset(&core->health.checks[check], 0, sizeof core->health.checks[check]);
     core->health.passing &= ~(1ull << check);
     core->health.failing &= ~(1ull << check);
+    core->health.replicas &= ~(1ull << check);
+    core->health.unknown &= ~(1ull << check);
     core->health.fresh_passes[check] = 0;
 }
 
@@ -90,6 +92,25 @@ static void count_fresh_run(struct core *core, const struct event *event)
     core->due.heartbeat = true;
 }
 
+/* Records a run of a role check. Returns whether the verdict has changed. */
+static bool record_role_answer(struct core *core, const struct event *event)
+{
+    unsigned check = event->health.check;
+    struct damping *damping = &core->health.checks[check];
+    enum role_answer answer = event->health.passed ? ROLE_ANSWER_PRIMARY : event->health.answer;
+    const struct check_spec *spec = &core->table->checks[check].spec;
+    uint8_t fall = event->health.is_denied ? 1 : spec->fall; /* A server that denies having the role is believed at once. */
+    bool has_changed = damping_add_role_answer(damping, answer, fall, spec->rise, (int64_t)(event->now / MS));
+    uint64_t others = ~(1ull << check);
+    uint64_t replicas = (core->health.replicas & others) | (uint64_t)damping_fails_with(damping, ROLE_ANSWER_REPLICA) << check;
+    uint64_t unknown = (core->health.unknown & others) | (uint64_t)damping_fails_with(damping, ROLE_ANSWER_UNKNOWN) << check;
+
+    core->due.heartbeat |= replicas != core->health.replicas || unknown != core->health.unknown;
+    core->health.replicas = replicas;
+    core->health.unknown = unknown;
+    return has_changed;
+}
+
 void health_result(struct core *core, const struct event *event, struct actions *actions)
 {
     unsigned i = event->health.check;
@@ -104,10 +125,13 @@ void health_result(struct core *core, const struct event *event, struct actions 
     count_fresh_run(core, event);
     const struct check_spec *spec = &core->table->checks[i].spec;
     struct damping *damping = &core->health.checks[i];
-    /* A server that denies having the role is believed at once. */
-    uint8_t fall = spec->role && event->health.is_denied ? 1 : spec->fall;
     const struct damping before = *damping;
-    bool has_changed = damping_result(damping, event->health.passed, fall, spec->rise, (int64_t)(event->now / MS));
+    bool has_changed;
+    if (spec->role) {
+        has_changed = record_role_answer(core, event);
+    } else {
+        has_changed = damping_result(damping, event->health.passed, spec->fall, spec->rise, (int64_t)(event->now / MS));
+    }
     doubt_record_run(core, (int)i, &before, event->now);
     if (!has_changed) {
         return;

@@ -110,7 +110,7 @@ static bool is_role_wrong(const struct table *table, const struct check *check, 
 {
     enum alarm alarm = ALARM_OFF;
 
-    if (!role_find_alarm(table, check, &alarm) || alarm == ALARM_OFF) {
+    if (!role_find_alarm(table, check, &alarm) || (alarm == ALARM_OFF && check->bar.contenders == 0)) {
         return false;
     }
     snprintf(ret_why, 192, "%s the role check %.63s, but exactly one node should", alarm == ALARM_NONE_PASSES ? "no node passes" : "several nodes pass", check->spec.name);

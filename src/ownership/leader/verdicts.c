@@ -3,14 +3,38 @@
 
 #include "ownership/leader/leader_private.h"
 
+/* What a node reports of its checks. Each member is a set of checks. */
+struct results
+{
+    uint64_t passing, failing, replicas, unknown;
+};
+
+/* Returns the node's results, as far as the table can store them. */
+static struct results get_reported_results(const struct core *core, int node)
+{
+    const struct heartbeat *last = &core->hearing[node].last;
+    struct results results = {last->passing, last->failing, last->replicas, last->unknown};
+    uint64_t roles = core->table->format >= ROLE_ANSWERS_FORMAT ? core->table->roles : 0;
+
+    if (node == core->slot) {
+        results = (struct results){core->health.passing, core->health.failing, core->health.replicas,
+                                   core->health.unknown};
+    }
+    results.replicas &= results.failing & roles;
+    results.unknown &= results.failing & roles & ~results.replicas;
+    return results;
+}
+
 /* Whether the table says the same of the node. */
-static bool is_known(const struct core *core, int node, uint64_t passing, uint64_t failing)
+static bool is_known(const struct core *core, int node, const struct results *results)
 {
     for (int i = 0; i < CHECKS_MAX; i++) {
         const struct check *check = &core->table->checks[i];
 
-        if (check->spec.name[0] != '\0' && (in_set(check->passing, node) != (passing >> i & 1) ||
-                                            in_set(check->failing, node) != (failing >> i & 1))) {
+        if (check->spec.name[0] != '\0' && (in_set(check->passing, node) != has_bit(results->passing, i) ||
+                                            in_set(check->failing, node) != has_bit(results->failing, i) ||
+                                            in_set(check->replicas, node) != has_bit(results->replicas, i) ||
+                                            in_set(check->unknown, node) != has_bit(results->unknown, i))) {
             return false;
         }
     }
@@ -45,24 +69,25 @@ bool health_lead(struct core *core, time_ns now, struct actions *actions)
         const struct hearing *h = &core->hearing[node];
         bool self = node == core->slot;
         uint64_t checks = self ? core->table->checks_index : h->last.checks;
-        uint64_t passing = self ? core->health.passing : h->last.passing;
-        uint64_t failing = self ? core->health.failing : h->last.failing;
+        struct results results = get_reported_results(core, node);
 
         if (!core->table->nodes[node].used || !h->heard || core_silent(core, node, now) ||
-            checks != core->table->checks_index || (passing & failing) != 0 ||
-            is_known(core, node, passing, failing)) {
+            checks != core->table->checks_index || (results.passing & results.failing) != 0 ||
+            is_known(core, node, &results)) {
             continue;
         }
-        failing |= find_lasting_failures(core->table, node, passing | failing);
-        if (is_known(core, node, passing, failing)) {
+        results.failing |= find_lasting_failures(core->table, node, results.passing | results.failing);
+        if (is_known(core, node, &results)) {
             continue;
         }
         struct command *command = leader_command(core, COMMAND_HEALTH);
         command->health.node = (int8_t)node;
         command->health.id = core->table->nodes[node].id;
         command->health.checks = checks;
-        command->health.passing = passing;
-        command->health.failing = failing;
+        command->health.passing = results.passing;
+        command->health.failing = results.failing;
+        command->health.replicas = results.replicas;
+        command->health.unknown = results.unknown;
         leader_propose(core, actions);
         return true;
     }

@@ -101,6 +101,8 @@ static void apply_body(const struct apply *apply)
         return kind_change_apply_confirmation(apply);
     case COMMAND_UNDO:
         return last_apply_advance(apply);
+    case COMMAND_UNBAR:
+        return apply_unbar(apply);
     case COMMAND_OUTAGE:
         return apply_outage(apply);
     case COMMAND_CHECK_SET:
@@ -135,7 +137,7 @@ void table_apply(struct table *table, uint64_t index, const struct command *comm
         apply_date_requested_change(&apply);
         if (table->changed == index) {
             blocked_add_refusals(table);
-            role_bar_update_contenders(table);
+            role_bar_update_checks(table);
         }
         if (outcome.code == OUTCOME_DONE && table->changed != index) {
             outcome.index = 0;

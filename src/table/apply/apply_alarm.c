@@ -1,7 +1,7 @@
 /* This file applies COMMAND_ALARM, which turns the health check results that the leader has observed into
  * events of the history. The results are those of services' backends and of role checks
  * (table/role.h). The command also begins and ends the bars on stale primaries
- * (table/role_bar.h). */
+ * (table/role_bar.h), as COMMAND_UNBAR does for an administrator. */
 
 #include "table/apply/apply.h"
 #include "table/detail.h"
@@ -65,18 +65,14 @@ static void record_backend_result(const struct apply *apply, const struct servic
 static void record_backend_roles(const struct apply *apply, struct service *service)
 {
     const struct alarm_command *command = &apply->command->alarm;
+    uint64_t barred = (role_bar_get_barred_backends(service) | command->bars_begun) & ~command->bars_ended;
+    const struct role_state state = {.primary = command->owning_backends & ~barred,
+                                     .retired = command->retired_backends,
+                                     .barred = barred,
+                                     .known_replicas = command->known_replicas};
 
-    for (int i = 0; i < service->n_backends; i++) {
-        struct backend *backend = &service->backends[i];
-        bool is_barred =
-            (backend->is_barred || has_bit(command->bars_begun, i)) && !has_bit(command->bars_ended, i);
-        bool owns_role = has_bit(command->owning_backends, i) && !is_barred;
-
-        if (backend->is_barred != is_barred || backend->owns_role != owns_role) {
-            backend->is_barred = is_barred;
-            backend->owns_role = owns_role;
-            apply_mark_table_changed(apply);
-        }
+    if (role_bar_set_state_of_backends(service, &state)) {
+        apply_mark_table_changed(apply);
     }
 }
 
@@ -87,7 +83,7 @@ static void record_node_bars(const struct apply *apply, int slot)
     const struct role_evidence evidence = role_bar_observe_nodes(apply->table, slot);
     uint64_t begun = command->bars_begun & evidence.overlapping;
     uint64_t ended = command->bars_ended & evidence.demoted;
-    struct role_bar *bar = &apply->table->checks[slot].bar;
+    struct role_state *bar = &apply->table->checks[slot].bar;
 
     if ((begun | ended) != 0) {
         bar->barred = (bar->barred | begun) & ~ended;
@@ -133,5 +129,26 @@ void apply_alarm(const struct apply *apply)
         apply_service_alarm(apply);
     } else {
         apply_role_alarm(apply);
+    }
+}
+
+void apply_unbar(const struct apply *apply)
+{
+    const char *name = apply->command->unbar.check;
+    int8_t node = apply->command->unbar.node;
+    int slot = table_check_by_name(apply->table, name);
+
+    if (!check_node_id(apply, node, apply->command->unbar.id)) {
+        return;
+    }
+    if (slot == SLOT_NONE) {
+        refuse(apply, OUTCOME_NOT_FOUND, "there is no check %s", name);
+        return;
+    }
+    struct role_state *bar = &apply->table->checks[slot].bar;
+    if (has_bit(bar->barred, node)) {
+        bar->barred &= ~(UINT64_C(1) << node);
+        apply_add_history_event(apply, HISTORY_ROLE_UNBARRED, REASON_HEALTH, SLOT_NONE, node, name);
+        apply_mark_table_changed(apply);
     }
 }

@@ -59,14 +59,20 @@ bool apply_store_check(const struct apply *apply, int slot, const void *spec)
         return false;
     }
     bool known = check->changed != 0 && check_spec_runs_same(&check->spec, wanted);
-    uint64_t passing = known ? check->passing : 0, failing = known ? check->failing : 0;
-    enum alarm alarm = wanted->role ? check->alarm : ALARM_OFF;
-    const struct role_bar bar = wanted->role ? check->bar : (struct role_bar){0};
+    const struct check before = *check;
     memset(check, 0, sizeof *check);
-    check->alarm = alarm;
-    check->bar = bar;
-    check->passing = passing;
-    check->failing = failing;
+    if (known) {
+        check->passing = before.passing;
+        check->failing = before.failing;
+    }
+    if (wanted->role) {
+        check->alarm = before.alarm;
+        check->bar = before.bar;
+        check->seen_passing = before.seen_passing;
+        check->replicas = before.replicas & check->failing;
+        check->unknown = before.unknown & check->failing;
+        check->bar.known_replicas = known ? before.bar.known_replicas : 0;
+    }
     check_spec_assign(&check->spec, wanted);
     check->changed = apply->index;
     changed(apply, HISTORY_CHECK_SET, check->spec.name);
@@ -125,6 +131,23 @@ static bool judge(const struct apply *apply, int slot, int node)
     return true;
 }
 
+/* Stores how a node fails a role check. Returns whether that has changed. */
+static bool record_role_answer(const struct apply *apply, int slot, int node)
+{
+    struct check *check = &apply->table->checks[slot];
+    uint64_t bit = UINT64_C(1) << node;
+    uint64_t failing = check->failing & bit;
+    uint64_t replica = has_bit(apply->command->health.replicas, slot) ? failing : 0;
+    uint64_t unknown = has_bit(apply->command->health.unknown, slot) ? failing & ~replica : 0;
+
+    if ((check->replicas & bit) == replica && (check->unknown & bit) == unknown) {
+        return false;
+    }
+    check->replicas = (check->replicas & ~bit) | replica;
+    check->unknown = (check->unknown & ~bit) | unknown;
+    return true;
+}
+
 void apply_health(const struct apply *apply)
 {
     int node = apply->command->health.node;
@@ -139,6 +162,9 @@ void apply_health(const struct apply *apply)
     }
     for (int slot = 0; slot < CHECKS_MAX; slot++) {
         any |= judge(apply, slot, node);
+    }
+    FOR_BITS(slot, apply->table->roles) {
+        any |= record_role_answer(apply, slot, node);
     }
     if (any) {
         apply_mark_table_changed(apply);

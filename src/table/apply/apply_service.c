@@ -182,7 +182,9 @@ static void inherit_backend_state(const struct apply *apply, const struct servic
         backend->is_resting = false;
         backend->is_awaited = false;
         backend->owns_role = false;
+        backend->is_retired = false;
         backend->is_barred = false;
+        backend->is_known_replica = false;
         backend->added = apply->index;
         const struct backend *before = find_backend(old, old->n_backends, &backend->at);
         if (before != NULL) {
@@ -196,7 +198,10 @@ static void inherit_backend_state(const struct apply *apply, const struct servic
         }
         if (before != NULL && service->check.role && !backend->backup) {
             backend->owns_role = before->owns_role;
+            backend->is_retired = before->is_retired;
             backend->is_barred = before->is_barred;
+            backend->is_known_replica =
+                before->is_known_replica && check_spec_runs_same(&old->check, &service->check);
         }
     }
     assign_backend_positions(old, service);
@@ -378,7 +383,7 @@ static void drain_backend(const struct apply *apply, struct service *service, in
         return;
     }
     if (command->service_drain.ends_bar && backend->is_barred) {
-        role_bar_lift_from_backend(service, index);
+        role_bar_lift_from_backend(service, index, apply->table->format);
     }
     backend->draining = command->service_drain.on;
     backend->deadline_ms = command->service_drain.deadline_ms;

@@ -7,6 +7,7 @@
 #include "table/format.h"
 #include "table/managed.h"
 #include "table/service/resting.h"
+#include "table/role.h"
 #include "table/role_bar.h"
 #include "table/service/service_pool.h"
 #include "table/service/service_ports.h"
@@ -145,6 +146,27 @@ uint32_t service_find_backends_passing_role_check(const struct service *service,
            ~service_get_backup_backends(service);
 }
 
+bool service_is_role_duplicated(const struct service *service, const struct service_health *health,
+                                unsigned family)
+{
+    uint32_t passing = service_find_backends_passing_role_check(service, health, family);
+
+    if (__builtin_popcount(passing) < 2) {
+        return false;
+    }
+    return role_is_duplicated(&service->check, passing,
+                              role_bar_decide_backends(service, health, FORMAT_LAST).state.contenders);
+}
+
+uint32_t service_find_dead_replicas(const struct service *service, const struct service_health *health)
+{
+    const struct role_state state = role_bar_get_state_of_backends(service);
+    uint32_t down = health->failing & ~health->replicas & ~health->unknown;
+
+    return (uint32_t)role_select_dead_replicas(&state, down) & service_get_non_draining_backends(service) &
+           ~service_get_backup_backends(service);
+}
+
 uint32_t service_find_standby_backends(const struct service *service, const struct service_health *health)
 {
     uint32_t standby = 0;
@@ -156,7 +178,7 @@ uint32_t service_find_standby_backends(const struct service *service, const stru
             standby |= health->failing & service_get_backends_of_family(service, *family);
         }
     }
-    return standby;
+    return standby & ~service_find_dead_replicas(service, health);
 }
 
 bool service_compute_alarm_state(const struct service *service, const struct service_health *health,
@@ -168,7 +190,7 @@ bool service_compute_alarm_state(const struct service *service, const struct ser
     FOR_ALL(family, FAMILIES) {
         uint32_t backends = service_get_backends_of_family(service, *family);
 
-        if (__builtin_popcount(service_find_backends_passing_role_check(service, health, *family)) > 1) {
+        if (service_is_role_duplicated(service, health, *family)) {
             *ret = ALARM_SEVERAL_PASS;
             return true;
         }
@@ -238,6 +260,10 @@ static uint32_t select_backends_of_family(const struct service *service, const s
     if (healthy != 0 && (!awaits_first_results || (ordinary & ~health->unproven) == 0)) {
         return healthy;
     }
+    uint32_t busy = candidates & role_bar_find_busy_backends(service, health);
+    if (busy != 0) {
+        return busy;
+    }
     if (service->refuse || must_clients_wait(service, health, candidates)) {
         return 0;
     }
@@ -287,7 +313,7 @@ static bool backend_keeps_flows(const struct service *service, const struct serv
         return false;
     }
     bool all_are_used = !service->refuse && (same_family & ~health->failing) == 0;
-    return !has_bit(health->failing, i) || all_are_used;
+    return !has_bit(health->failing & ~role_bar_find_busy_backends(service, health), i) || all_are_used;
 }
 
 uint32_t service_select_backends_keeping_flows(const struct service *service,

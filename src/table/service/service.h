@@ -49,9 +49,11 @@ struct backend
     bool is_resting; /* The backend is on the node whose turn it is in a maintenance
                         (table/service/resting.h). */
     bool is_awaited; /* It rests, and worked before, so the turn ends only when it passes again. */
-    bool owns_role;  /* With a role check, no other backend is used until this one fails
-                        (table/role_bar.h). */
-    bool is_barred;  /* The backend may be a stale primary, so it gets no clients. */
+    /* These four flags are the backend's bits of struct role_state (table/role_rule.h). */
+    bool owns_role;
+    bool is_retired;
+    bool is_barred;
+    bool is_known_replica;
     /*
      * The backend's position is an input of the hash that assigns clients to backends (placement/slots.h).
      * It is below BACKENDS_MAX, and unique among the service's backends of the same address family. It stays
@@ -105,8 +107,9 @@ struct service_health
 {
     /* Bit i stands for backends[i]. A backend that is in neither bitmap has no result yet. */
     uint32_t passing, failing;
-    uint32_t silent; /* These backends answer no client, although their check may pass. */
-    uint32_t hung;   /* These silent ones take requests, to which other backends reply. */
+    uint32_t replicas, unknown; /* These backends fail a role check with that answer. */
+    uint32_t silent;            /* These backends answer no client, although their check may pass. */
+    uint32_t hung;              /* These silent ones take requests, to which other backends reply. */
     /* These backends have no verdict yet, and were added while this node was forwarding the service. Unlike
      * those that lack a verdict after a restart, they are not known to have worked. */
     uint32_t unproven;
@@ -119,10 +122,10 @@ struct service_health
  *
  * Draining backends get none, nor do those that a role check excludes (table/role_bar.h). Resting
  * ones get them only as a last resort. Within an address family, new flows go to the healthy backends that
- * are not backups, or else to the healthy backups. If no backend is healthy, they go to all backends, or to
- * none if the service has `refuse` set. A TCP service whose backends are all unproven also selects none while
- * one of them is in its first run. Unless `ret_all_failed` is NULL, it is set to whether
- * service_all_backends_failed() is true for IPv4 or IPv6.
+ * are not backups, or else to the healthy backups, or else to a primary that says `unknown`. If there is no
+ * such backend, they go to all backends, or to none if the service has `refuse` set. A TCP service whose
+ * backends are all unproven also selects none while one of them is in its first run. Unless `ret_all_failed`
+ * is NULL, it is set to whether service_all_backends_failed() is true for IPv4 or IPv6.
  */
 uint32_t service_select_backends_for_new_flows(const struct service *service,
                                                const struct service_health *health, bool *ret_all_failed);

@@ -38,8 +38,15 @@ uint32_t service_find_avoided_silent_backends(const struct service *service,
 uint32_t service_find_backends_passing_role_check(const struct service *service,
                                                   const struct service_health *health, unsigned family);
 
+/* Returns whether several backends of one address family have the role, other than in a switchover. */
+bool service_is_role_duplicated(const struct service *service, const struct service_health *health,
+                                unsigned family);
+
+/* Returns the bitmap of the backends that should be replicas, but say `down`. */
+uint32_t service_find_dead_replicas(const struct service *service, const struct service_health *health);
+
 /* For a service whose health check tests for a role, such as that of a database's primary, returns the bitmap
- * of the backends that lack the role while another backend has it. */
+ * of the backends that lack the role while another backend has it. Dead replicas are left out. */
 uint32_t service_find_standby_backends(const struct service *service, const struct service_health *health);
 
 /* Stores in `*ret` the service's alarm (table/alarm.h): whether all its backends fail their check, or several

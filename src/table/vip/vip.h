@@ -12,6 +12,7 @@
 #include "table/condition_kind.h"
 #include "table/enum_count.h"
 #include "table/limits.h"
+#include "table/role_rule.h"
 #include "table/vip/obstacle.h"
 
 /* Why a VIP was moved; history and `vip show` tell it. */
@@ -65,14 +66,6 @@ struct node_lists
     uint8_t n_prefers;
 };
 
-/* The nodes that a role check takes for stale primaries (table/role_bar.h). Each member is a set of nodes. */
-struct role_bar
-{
-    uint64_t seen_passing; /* These admitted nodes passed after the last change of the table. */
-    uint64_t contenders;   /* These began to pass while the owner passed, and both still do. */
-    uint64_t barred;       /* These have been contenders for longer than the check needs to fail. */
-};
-
 /* A check of the table. A node that is in neither set is not known: it has not judged this definition yet. */
 struct check
 {
@@ -80,7 +73,9 @@ struct check
     uint64_t changed;       /* index of the entry that made or last changed it */
     uint64_t passing, failing; /* sets of node slots */
     enum alarm alarm;          /* of a role check: the last one that was reported */
-    struct role_bar bar;
+    uint64_t replicas, unknown; /* of a role check: the failing nodes that say `replica`, and `unknown` */
+    struct role_state bar;
+    uint64_t seen_passing; /* only in format 10 (table/stored/older_roles.h) */
 };
 
 /* When a hook is run, on the node that takes or releases a VIP. */

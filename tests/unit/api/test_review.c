@@ -811,6 +811,58 @@ static void test_managed_objects_are_no_configuration(void **state)
     close_bench(bench);
 }
 
+static void test_a_vip_loses_its_last_role_check_only_by_force(void **state)
+{
+#define CHECKS "checks: {ok: {file: /ok}, p: {file: /p, role: true}, q: {file: /q, role: true}}"
+    static const struct
+    {
+        const char *op;
+        const char *yaml;
+        bool is_unsafe;
+    } CASES[] = {
+        {"vip.set", "{vips: [db], set: {require: [ok]}}", true},
+        {"vip.set", "{vips: [db], set: {require: [ok, q]}}", false},
+        {"vip.del", "{vips: [db]}", false},
+        {"check.set", "{name: p, check: {role: false}}", true},
+        {"check.set", "{name: p, check: {weight: 5}}", true},
+        {"vip.set", "{vips: [member], set: {group: h}}", true},
+        {"apply", "{" CHECKS ", vips: {db: {address: 10.0.0.40/24, require: [ok]}}}", true},
+        {"apply", "{groups: {g: {require: [ok]}}}", true},
+    };
+
+    FOR_ALL(row, CASES) {
+        struct bench *bench = open_bench();
+
+        require(bench, "apply", 0,
+                "{" CHECKS ", groups: {g: {require: [q]}}, vips: {db: {address: 10.0.0.40/24, require: [p]}, "
+                "member: {address: 10.0.0.41/24, group: g}}}");
+        if (row->is_unsafe) {
+            assert_int_equal(request(bench, row->op, 0, row->yaml), CONTROL_UNSAFE);
+            assert_contains(bench->reply.error, "role check");
+        }
+        require(bench, row->op, row->is_unsafe ? FORCE : 0, row->yaml);
+        close_bench(bench);
+    }
+#undef CHECKS
+}
+
+static void test_a_restored_pin_does_not_end_the_bar_of_a_stopped_server(void **state)
+{
+    struct bench *bench = open_bench();
+    struct table *table = bench->cluster->table;
+
+    require(bench, "apply", 0,
+            "{checks: {p: {file: /p, role: true}}, vips: {db: {address: 10.0.0.40/24, require: [p]}}}");
+    struct check *check = &table->checks[table_check_by_name(table, "p")];
+    check->failing = 1;
+    check->bar.barred = 1;
+    assert_int_equal(request(bench, "vip.move", FORCE, "{vips: [db], to: a, restore: true}"), CONTROL_UNSAFE);
+    assert_int_equal(check->bar.barred, 1);
+    require(bench, "check.unbar", 0, "{name: p, node: a}");
+    assert_int_equal(check->bar.barred, 0);
+    close_bench(bench);
+}
+
 static void test_entering_or_leaving_the_configuration_is_a_revision(void **state)
 {
     static const char *const CHANGES[][2] = {
@@ -1060,6 +1112,8 @@ int main(void)
         cmocka_unit_test(test_a_mistyped_keyword_is_no_arbiter),
         cmocka_unit_test(test_a_group_becomes_stateless_as_a_whole),
         cmocka_unit_test(test_managed_objects_are_no_configuration),
+        cmocka_unit_test(test_a_vip_loses_its_last_role_check_only_by_force),
+        cmocka_unit_test(test_a_restored_pin_does_not_end_the_bar_of_a_stopped_server),
         cmocka_unit_test(test_entering_or_leaving_the_configuration_is_a_revision),
         cmocka_unit_test(test_the_configuration_cannot_use_or_break_a_managed_object),
         cmocka_unit_test(test_what_the_configuration_uses_cannot_become_managed),

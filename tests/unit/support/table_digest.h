@@ -249,8 +249,12 @@ static uint64_t digest_check(uint64_t hash, const struct check *check)
         hash = digest_attribute(hash, &CHECK_ATTRIBUTES[i], spec);
     }
     hash = check->alarm != ALARM_OFF ? digest_number(hash, check->alarm) : hash;
-    if ((check->bar.seen_passing | check->bar.contenders | check->bar.barred) != 0) {
-        hash = digest_number(digest_number(digest_number(hash, check->bar.seen_passing), check->bar.contenders), check->bar.barred);
+    if ((check->seen_passing | check->bar.contenders | check->bar.barred) != 0) {
+        hash = digest_number(digest_number(digest_number(hash, check->seen_passing), check->bar.contenders), check->bar.barred);
+    }
+    if ((check->bar.primary | check->bar.known_replicas | check->replicas | check->unknown) != 0) {
+        hash = digest_number(digest_number(digest_number(hash, check->bar.primary), check->bar.retired), check->bar.known_replicas);
+        hash = digest_number(digest_number(hash, check->replicas), check->unknown);
     }
     return digest_number(digest_number(digest_number(hash, check->changed), check->passing), check->failing);
 }
@@ -335,7 +339,8 @@ static uint64_t digest_service(uint64_t hash, const struct service *service)
         hash = digest_number(hash, (uint64_t)backend->weight | (uint64_t)backend->draining << 16 | (uint64_t)backend->place << 24 |
                                        (uint64_t)backend->backup << 32 | (uint64_t)backend->has_failed << 33 |
                                        (uint64_t)backend->is_resting << 34 | (uint64_t)backend->is_awaited << 35 |
-                                       (uint64_t)backend->owns_role << 36 | (uint64_t)backend->is_barred << 37);
+                                       (uint64_t)backend->owns_role << 36 | (uint64_t)backend->is_barred << 37 |
+                                       (uint64_t)backend->is_retired << 38 | (uint64_t)backend->is_known_replica << 39);
         hash = digest_number(hash, backend->added);
         hash = digest_number(hash, (uint64_t)backend->node << 32 | backend->deadline_ms);
         hash = digest_number(hash, backend->deadline_index);

@@ -323,10 +323,15 @@ static struct command sample(enum command_type type)
         command.tune.tuned = (struct tuned){{UINT32_MAX - 5, DELAY_NETWORK, NODES_MAX - 1, 0}, UINT32_MAX - 6};
         break;
     case COMMAND_ALARM:
-        command.alarm = (struct alarm_command){true, "web", 77, ALARM_SEVERAL_PASS, UINT32_MAX, 0, 0, 0};
+        command.alarm = (struct alarm_command){true, "web", 77, ALARM_SEVERAL_PASS, UINT32_MAX, 0, 0, 0, 0, 0};
         break;
     case COMMAND_PAIR:
         command.pair = (struct pair_command){.action = PAIR_RECORD_SPLIT_BRAIN, .terms = {.arbiter = "gateway", .gateway = {.family = 4, .bytes = {10, 0, 0, 1}}, .promise_ms = 515}};
+        break;
+    case COMMAND_UNBAR:
+        TEXT_COPY(command.unbar.check, "primary");
+        command.unbar.node = NODES_MAX - 1;
+        command.unbar.id = UINT64_MAX;
         break;
     case COMMAND_UNDO:
         command.undo = (struct undo_command){UINT64_MAX, UNDO_FAILED, "web", "VIP web is not served"};

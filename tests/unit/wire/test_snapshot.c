@@ -640,6 +640,10 @@ static void random_command(struct command *command, struct move *moves, struct v
     case COMMAND_PAIR:
         command->pair = (struct pair_command){.action = (enum pair_action)below(PAIR_RECORD_SPLIT_BRAIN + 1), .terms = {.arbiter = "etcd", .promise_ms = below(1000)}};
         break;
+    case COMMAND_UNBAR:
+        TEXT_COPY(command->unbar.check, table.checks[0].spec.name);
+        command->unbar.id = table.nodes[0].id;
+        break;
     case COMMAND_UNDO:
         command->undo = (struct undo_command){table.revision, (enum undo_state)below(UNDO_STATES_N), "web", "it is not served"};
         break;
