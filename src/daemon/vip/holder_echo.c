@@ -2,22 +2,11 @@
 
 #include "daemon/vip/holder_echo.h"
 
+#include "daemon/vip/holder_syn.h"
 #include "io/net/echo.h"
-#include "io/net/syn_probe.h"
 #include "io/process/handles.h"
 
 #define ECHOES_PER_TURN 64
-#define REQUESTS_MAX 8   /* Only so many silent holders are asked at the same time with a SYN. */
-#define SAME_ROUND_MS 35 /* The requests of one round are closer together, and two rounds are not. */
-#define REQUEST_LIFETIME_MS 70
-
-/* An echo request that has had no reply so far. */
-struct request
-{
-    int vip;
-    uint64_t sent_ms; /* 0 if the element is free */
-    int syn_fd;       /* negative until the request is repeated */
-};
 
 struct holder_echo
 {
@@ -26,65 +15,9 @@ struct holder_echo
     struct echo sockets[2]; /* by whether the family is IPv6 */
     struct lasting_poll polls[2];
     uint64_t token;
-    uv_timer_t timer; /* It ends the requests after the last round. */
-    struct request requests[REQUESTS_MAX];
+    struct holder_syn *syn;
+    uint64_t is_unanswered[VIPS_MAX / 64]; /* the VIPs whose last echo request has had no echo reply */
 };
-
-static void end_request(struct request *request)
-{
-    fd_close(&request->syn_fd);
-    request->sent_ms = 0;
-}
-
-static void end_all_requests(uv_timer_t *timer)
-{
-    struct holder_echo *echo = timer->data;
-
-    FOR_ALL(request, echo->requests) {
-        end_request(request);
-    }
-}
-
-/* Returns the VIP's request, or else the oldest one. */
-static struct request *find_request(struct holder_echo *echo, int vip)
-{
-    struct request *oldest = &echo->requests[0];
-
-    FOR_ALL(request, echo->requests) {
-        if (request->sent_ms != 0 && request->vip == vip) {
-            return request;
-        }
-        if (request->sent_ms < oldest->sent_ms) {
-            oldest = request;
-        }
-    }
-    return oldest;
-}
-
-/* A firewall may block pings. So a round's second request comes with a SYN to the cluster's port, and the
- * later ones look for its answer. */
-static void ask_by_syn(struct holder_echo *echo, int vip, unsigned ifindex)
-{
-    const struct context *context = echo->context;
-    const struct addr *addr = context_vip_addr(context, vip);
-    const struct node *self = context_find_node(context, context->self);
-    struct request *request = find_request(echo, vip);
-    uint64_t now_ms = daemon_now_ms();
-
-    if (request->vip != vip || now_ms > request->sent_ms + SAME_ROUND_MS) {
-        end_request(request);
-    } else if (request->syn_fd < 0 && self != NULL) {
-        request->syn_fd = syn_probe_start(&(struct endpoint){.addr = *addr, .port = self->at.port}, ifindex);
-    } else if (syn_probe_is_answered(request->syn_fd, addr)) {
-        end_request(request);
-        POST_EVENT(context, EV_ECHO, .echo = *addr);
-        return;
-    }
-    request->vip = vip;
-    request->sent_ms = now_ms;
-    /* Only a closed timer fails. */
-    (void)uv_timer_start(&echo->timer, end_all_requests, REQUEST_LIFETIME_MS, 0);
-}
 
 void holder_echo_send(struct holder_echo *echo, int vip)
 {
@@ -99,14 +32,15 @@ void holder_echo_send(struct holder_echo *echo, int vip)
     const struct echo_source source = {.ifindex = netlink_index(context->netlink, link->name)};
     /* A request that cannot be sent counts as unanswered. */
     (void)!echo_send(&echo->sockets[addr->family == 6], addr, &source, &tag);
-    if (!netlink_has(context->netlink, addr)) {
-        ask_by_syn(echo, vip, source.ifindex);
+    if (bitset_test(echo->is_unanswered, vip) && !netlink_has(context->netlink, addr)) {
+        holder_syn_send(echo->syn, addr, source.ifindex); /* A firewall may block pings. */
     }
+    bitset_assign(echo->is_unanswered, vip, true);
 }
 
 static void on_echo(void *ud, const struct addr *from, const struct echo_tag *tag, enum echo_outcome outcome)
 {
-    const struct holder_echo *echo = ud;
+    struct holder_echo *echo = ud;
 
     if (outcome != ECHO_REPLIED || tag->token != echo->token || tag->number >= VIPS_MAX ||
         echo->handles.closed) {
@@ -115,6 +49,7 @@ static void on_echo(void *ud, const struct addr *from, const struct echo_tag *ta
     const struct addr *addr = context_vip_addr(echo->context, tag->number);
     const struct addr without_zone = addr_without_zone(addr);
     if (addr_equal(from, &without_zone)) { /* The slot may have another VIP by now. */
+        bitset_assign(echo->is_unanswered, tag->number, false);
         POST_EVENT(echo->context, EV_ECHO, .echo = *addr);
     }
 }
@@ -132,9 +67,6 @@ static void close_sockets(void *self)
 
     FOR_ALL(socket, echo->sockets) {
         fd_close(&socket->fd);
-    }
-    FOR_ALL(request, echo->requests) {
-        end_request(request);
     }
 }
 
@@ -160,10 +92,7 @@ struct holder_echo *holder_echo_open(const struct context *context)
     }
     echo->context = context;
     echo->token = daemon_random();
-    FOR_ALL(request, echo->requests) {
-        request->syn_fd = -1;
-    }
-    handles_add_timer(echo, &echo->timer);
+    echo->syn = holder_syn_open(context);
     open_socket(echo, 4);
     open_socket(echo, 6);
     return echo;
@@ -171,5 +100,9 @@ struct holder_echo *holder_echo_open(const struct context *context)
 
 void holder_echo_close(struct holder_echo *echo)
 {
+    if (echo == nullptr) {
+        return;
+    }
+    holder_syn_close(echo->syn);
     handles_close(echo);
 }

@@ -10,13 +10,14 @@ import pytest
 
 import networks
 from arp_cache import arp_cache
-from cluster import Cluster, ip_batch, wait_until
+from cluster import HARNESS, TOP, Cluster, ip_batch, wait_until
 from gateways import add_default_routes
 from networks import ACCEPT_ND, GATEWAYS, add_filter, delete_filters
 from stories import DaemonStage, verb
 from strict_switch import StrictSwitch
 from vip_watchers import AddressHistory, NamingClient
 from waits import eventually
+from witness import compiled
 
 pytestmark = pytest.mark.release
 
@@ -37,6 +38,7 @@ class Situation(DaemonStage):
         self.stack, self.family, self.vip_options = stack, family, list(vip_options)
         self.vip = VIPS[family].partition("/")[0]
         self.has_check = False
+        self.pause_file = cluster.folder / "pause-after-syn"
         self.kernels = stack.enter_context(AddressHistory(cluster, self.vip))
         self.client = stack.enter_context(NamingClient(cluster, networks.add_distant_client(cluster), self.vip))
         self.formed_at = None
@@ -75,6 +77,12 @@ class Situation(DaemonStage):
             add_filter(node.netns, "inet pings", "input", "icmp type echo-request drop", "icmpv6 type echo-request drop")
 
     @verb
+    def start_pausable(self, name):
+        """Starts the daemon so that `pause_after_syn` can act on it."""
+        library = compiled(TOP / "build" / "e2e", HARNESS / "pause_after_syn.c", ["-shared", "-fPIC"])
+        self.network[name].start(before=("env", f"LD_PRELOAD={library}", f"PAUSE_AFTER_SYN={self.pause_file}"))
+
+    @verb
     def reject_requests(self):
         """Each node's own firewall refuses what that node sends to the VIP, which must not look like an answer of the holder."""
         for node in self.network:
@@ -92,6 +100,11 @@ class Situation(DaemonStage):
             ip_batch([f"address add {UPSTREAM}/32 dev lo"], node.netns)
 
     # Faults
+
+    @verb
+    def pause_after_syn(self):
+        """The daemon of `start_pausable` pauses once, between its next SYN and the answer."""
+        self.pause_file.touch()
 
     @verb
     def fail_check(self, name):
@@ -183,6 +196,10 @@ class Situation(DaemonStage):
         self.expect_no_outage()
 
     @verb
+    def expect_pause(self):
+        assert not self.pause_file.exists(), "the daemon has sent no SYN"
+
+    @verb
     def expect_no_outage(self):
         self.require_no_outage(self.formed_at)
 
@@ -211,6 +228,7 @@ ROWS = {
     "cut-off-from-outside": "form; cut_off a; expect_one_move",
     "daemon-stalls": "form; stall a 0.3; expect_no_move",
     "daemon-stalls-without-pings": "block_pings; form; stall a 0.3; expect_no_move",
+    "standby-pauses-without-pings": "block_pings; start_pausable b; form; pause_after_syn; stall a 0.3; expect_no_move; expect_pause",
     "power-loss-while-standbys-reject": "reject_requests; form; cut_power a; expect_one_move",
     "heartbeats-lost": "form; partition a; expect_no_move",
     "heartbeats-lost-without-pings": "block_pings; form; partition a; expect_no_move",
@@ -230,6 +248,7 @@ ROWS = {
     # Only announcements show that the holder serves, and both standbys bid at the same moment.
     "one-announcement-answers-all-bids": "form; limit_arp; firewall b; firewall c; expect_no_move 6",
 }
+ROWS_FOR_PAIR = {"standby-pauses-without-pings"}
 ROWS_FOR_THREE = {"parted-standbys-and-dead-holder", "parted-standbys-and-unfit-holder", "one-announcement-answers-all-bids"}
 # In these rows it matters that the VIP's MAC address does not show its holder.
 ROWS_WITH_VMAC = {
@@ -246,7 +265,11 @@ ROWS_WITH_VMAC = {
 
 def list_cases():
     for name, story in ROWS.items():
-        sizes = {"three": 3} if name in ROWS_FOR_THREE else {"pair": 2, "three": 3}
+        sizes = {"pair": 2, "three": 3}
+        if name in ROWS_FOR_PAIR:
+            del sizes["three"]
+        if name in ROWS_FOR_THREE:
+            del sizes["pair"]
         macs = {"ownmac": (), "vmac": ("--vmac", "7")} if name in ROWS_WITH_VMAC else {"ownmac": ()}
         for (size, n_nodes), family, (mac, options) in itertools.product(sizes.items(), VIPS, macs.items()):
             yield pytest.param(Situation.check(story, "abc"[:n_nodes]), n_nodes, family, options, id=f"{name}-{size}-ipv{family}-{mac}")
