@@ -10,11 +10,13 @@ import os
 import re
 import signal
 import sqlite3
+import sys
 import time
 
 import compacted
 import kernel
 from cluster import CRASH_SIGNALS, DONE, NOT_FOUND, PATIENCE_S, SafetyViolation, ip, ip_batch, wait_until
+from witness import spawn
 
 SWITCHED_GATEWAY = "10.77.0.249"  # This is a second address of the client, so a story can remove it.
 SETTLE_S = 4  # This outlasts a lease and an arbiter's takeover.
@@ -30,6 +32,25 @@ ARGUMENT_PATTERNS = {
     "state": "on|off",
     "words": r"\S+",
 }
+
+# This program stops processes for the given number of seconds. It has the daemons' priority where it may.
+STALLER = """
+import os, signal, sys, time
+try:
+    os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
+except PermissionError:
+    pass
+seconds, *pids = sys.argv[1:]
+def send(number):
+    for pid in pids:
+        try:
+            os.kill(int(pid), number)
+        except ProcessLookupError:
+            pass
+send(signal.SIGSTOP)
+time.sleep(float(seconds))
+send(signal.SIGCONT)
+"""
 
 
 def verb(method):
@@ -360,6 +381,12 @@ class DaemonStage(Stage):
 
     def _start_daemon(self, node):
         node.start()
+
+    @verb
+    def stall(self, names, seconds):
+        """Another process times the stall. On a busy machine, the test's own sleep could stretch it beyond a lease."""
+        pids = [node.process.pid for node in self.get_nodes(names) if self._is_running(node)]
+        assert spawn([sys.executable, "-IS", "-c", STALLER, seconds, *pids]).wait() == 0
 
     @verb
     def kill(self, names):
