@@ -4,12 +4,14 @@ lost datagram."""
 import contextlib
 import subprocess
 
-from cluster import CALM, Cluster, wait_until
+from cluster import CALM, HARNESS, TOP, Cluster, wait_until
 from ground import DISK_KIB
 from traffic import start_script
 from waits import wait_listening
+from witness import compiled
 
-MOVES = 6
+MOVES = 8
+SLOW_MOVES = 2  # In the last moves, the next owner's kernel needs 0.1 s to add the address.
 
 ECHO = """
 import socket, sys
@@ -23,6 +25,10 @@ with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
 # This client sends about a thousand numbered datagrams per second to each port, some from new source ports.
 # A line on standard input stops it. It then prints how many datagrams it has sent, and the numbers of those
 # that got no reply.
+#
+# Until the next owner has the address, the old owner's kernel queues about 250 datagrams for it, and drops the
+# oldest for each further one. A busy machine can make that time as long as it likes, so the client pauses
+# while 100 datagrams are unanswered. It never repeats one.
 COUNTING_CLIENT = """
 import select, socket, sys, time
 events = select.epoll()
@@ -48,7 +54,7 @@ while not last or (open_numbers and time.monotonic() < last + 5):
         with __import__("contextlib").suppress(BlockingIOError):
             while True:
                 open_numbers.discard(int(sockets[fd].recv(100)))
-    for port in ports if not last else []:
+    for port in ports if not last and len(open_numbers) < 100 else []:
         number += 1
         one = connect(port) if number % 20 < 2 else kept[ports.index(port) * 10 + number % 10]
         open_numbers.add(number)
@@ -63,7 +69,11 @@ def test_a_planned_move_loses_no_packet(say):
         # only after it has written the log entry, and drops packets until then.
         for node in cluster:
             cluster.small_disk(node, DISK_KIB)
-        a = cluster.start()["a"]
+        library = compiled(TOP / "build" / "e2e", HARNESS / "slow_addresses.c", ["-shared", "-fPIC"])
+        slowness = cluster.folder / "slow"
+        for node in cluster:
+            node.start(before=("env", f"LD_PRELOAD={library}", f"SLOW_ADDRESSES={slowness}"))
+        a = cluster["a"]
         cluster.wait_formed()
         a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--nodes", "a,b", "--wait")
         # The VIP's next owner sends new clients to the backend on node c as soon as it knows of the move.
@@ -80,7 +90,9 @@ def test_a_planned_move_loses_no_packet(say):
         command = ["ip", "netns", "exec", cluster.client, "/usr/bin/python3", "-c", COUNTING_CLIENT, "10.77.1.1", "53", "54"]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as client:
             assert client.stdout.readline() == "ready\n"
-            for _ in range(MOVES):
+            for move in range(MOVES):
+                if move == MOVES - SLOW_MOVES:
+                    slowness.touch()
                 to = next(node for node in cluster if node is not cluster.owner("web"))
                 a.vipctl("vip", "move", "web", "--to", to.name, "--wait")
             client.stdin.write("end\n")
