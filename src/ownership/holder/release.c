@@ -166,7 +166,13 @@ bool release_keeps_vip(const struct core *core, unsigned slot, time_ns now)
 
 bool core_still_has(const struct core *core, int vip, time_ns now)
 {
-    return still_answers(core, (unsigned)vip, now) && get_stage(core, (unsigned)vip, now) != RELEASE_REMOVAL;
+    const struct release *release = &core->release.of[vip];
+
+    /* The end of the resets is not enough, because the core may request the removal only in a later step. */
+    if (release->moved == core->table->vips[vip].moved && release->stage == RELEASE_REMOVAL) {
+        return false;
+    }
+    return still_answers(core, (unsigned)vip, now);
 }
 
 bool core_prepares_release(const struct core *core)
@@ -374,6 +380,7 @@ bool release_advance(struct core *core, unsigned slot, unsigned *n_actions, time
         begin_stage(core, slot, RELEASE_RESETS, now + duration);
     }
     if (get_stage(core, slot, now) == RELEASE_REMOVAL) {
+        begin_stage(core, slot, RELEASE_REMOVAL, NEVER);
         return true;
     }
     core->release.due = MIN(core->release.due, core->release.of[slot].until);

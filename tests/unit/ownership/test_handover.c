@@ -74,6 +74,23 @@ static void move_first_vip_to_node_c(struct bed *bed)
     bed_applied(bed);
 }
 
+/* The load balancer passes packets on to the next owner only if it still forwards when the removal begins. */
+static void test_vip_answers_until_its_removal_is_requested(void **state)
+{
+    struct bed *bed = *state;
+
+    bed->table->vips[0].settings.no_reset = false;
+    move_first_vip_to_node_c(bed);
+    bed_heard(bed, NODE_C);
+    assert_int_equal(bed_count(bed, ACT_RESET), 1);
+
+    bed->now = bed->core->release.of[0].until; /* The daemon has paused, and the core has yet to run. */
+    assert_true(core_still_has(bed->core, 0, bed->now));
+    bed_heard(bed, NODE_C);
+    assert_int_equal(bed_count(bed, ACT_ADDR_DEL), 1);
+    assert_false(core_still_has(bed->core, 0, bed->now));
+}
+
 static void test_vip_stays_until_next_owner_has_applied_the_move(void **state)
 {
     struct bed *bed = *state;
@@ -264,6 +281,8 @@ static void test_later_vip_keeps_answering_while_the_exceptions_are_full(void **
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_vip_answers_until_its_removal_is_requested,
+                                        set_up_node_with_two_vips, tear_down_core),
         cmocka_unit_test_setup_teardown(test_vip_stays_until_next_owner_has_applied_the_move,
                                         set_up_node_with_two_vips, tear_down_core),
         cmocka_unit_test_setup_teardown(test_wait_for_next_owner_times_out, set_up_node_with_two_vips,
