@@ -188,6 +188,7 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         break;
     case ACT_RESET:
         reset_connections(modules, action);
+        dispatcher->idle_poll_due_ms = 0; /* A stop must learn at once that it has to wait for the resets. */
         break;
     case ACT_CONFIGURE:
         raft_node_change_server_role(modules->raft, action->to, action->configure);
@@ -518,7 +519,7 @@ static void poll_arbiter_trials(struct dispatcher *dispatcher)
     gateway_trial_poll(modules->gateway_trial);
 }
 
-/* A stop also waits until the new owners know the port forwards, to whose clients they send tickle ACKs. */
+/* A stop also waits until the new owners know the connections to whose clients they send tickle ACKs. */
 static void update_kept_count(struct dispatcher *dispatcher)
 {
     const struct modules *modules = dispatcher->modules;
@@ -526,6 +527,7 @@ static void update_kept_count(struct dispatcher *dispatcher)
 
     if (dispatcher->context->phase == PHASE_SHUTTING_DOWN) {
         count.is_incomplete |= move_cleanup_will_list_forwards(modules->move_cleanup);
+        count.is_incomplete |= !resets_are_done(modules->resets);
         count.is_incomplete |= socket_sync_owes_entries(modules->socket_sync);
     }
     core_set_kept_count(dispatcher->core, count);

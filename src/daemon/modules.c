@@ -582,7 +582,6 @@ static void create_vip_modules(struct modules *modules)
     modules->audit = audit_new(modules->context, modules->hooks);
     modules->owed_releases = owed_releases_new(context, modules->hooks);
     modules->units = units_new(modules->context);
-    modules->resets = resets_new(modules->context);
     modules->health = health_new(context, modules->host, modules->units, on_extra_check_run, modules);
     modules->client_reports = client_reports_new(modules->context, modules->members);
     modules->refused_clients =
@@ -619,6 +618,7 @@ static void create_service_modules(struct modules *modules)
     modules->tickles = tickles_new(modules->context);
     modules->socket_sync =
         socket_sync_new(modules->context, modules->members, modules->datagrams, modules->tickles);
+    modules->resets = resets_new(modules->context, socket_sync_get_table(modules->socket_sync));
     modules->keeper = keeper_new(modules->context,
                                  &(struct keeper_deps){.fence = modules->fence,
                                                        .resets = modules->resets,

@@ -2,8 +2,8 @@
  *
  * Happy path: what the core asked for in one iteration of the loop is one sweep over the sockets of the host, by a thread; when it is over
  * each VIP is reported, and the core has its address removed at once. Failure modes: this kernel cannot, or the sockets cannot
- * be listed (reported all the same, told); the core waits no longer (the sweep goes on, and is of no harm: the addresses are
- * gone, or the VIPs have come back and their clients connect anew). */
+ * be listed (reported all the same, told); the core waits no longer (the sweep goes on, but a socket without its address
+ * cannot send a RST). So the connections of every sweep go into the socket table, and the VIP's next holder sends their clients tickle ACKs. */
 
 #include "daemon/connections/resets.h"
 
@@ -28,6 +28,7 @@ struct sweep_job
 {
     struct job job;
     struct connections_result result;
+    struct connection_list connections; /* those that it has reset */
     uint32_t n_addrs;
     struct addr addrs[VIPS_MAX];
     struct connection_list forwards; /* Their conntrack entries are deleted. */
@@ -36,6 +37,7 @@ struct sweep_job
 struct resets
 {
     const struct context *context;
+    struct socket_table *sockets;
     uint64_t n_reset;     /* connections, since the start */
     const char *no_reset; /* why they cannot be reset here; NULL: they can */
     uint32_t n_waiting, n_at_work;
@@ -64,22 +66,11 @@ static void report(struct resets *r)
 static void reset(void *data)
 {
     struct sweep_job *sweep = data;
-    connections_reset(sweep->addrs, sweep->n_addrs, &sweep->result);
+    connections_reset(sweep->addrs, sweep->n_addrs, &sweep->result, &sweep->connections);
     int err = port_forwards_delete(&sweep->forwards);
     if (sweep->result.err == 0) {
         sweep->result.err = err;
     }
-}
-
-/* A reset cannot be sent from an address that the kernel no longer has. */
-static bool is_too_late(const struct resets *r)
-{
-    for (uint32_t i = 0; i < r->n_at_work; i++) {
-        if (r->at_work[i].moved != 0 && !r->at_work[i].is_skipped && !netlink_has(r->context->netlink, &r->at_work[i].addr)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static void on_done(void *ud)
@@ -94,9 +85,12 @@ static void on_done(void *ud)
     if (result->err || result->failed || result->left) {
         log_write(LOG_RESET_FAILED, "vips=%u failed=%u left=%u error=\"%s\"", n, result->failed, result->left,
                   result->err ? strerror(-result->err) : "");
-    } else if (result->reset > 0 && is_too_late(r)) {
-        log_write(LOG_RESET_FAILED, "vips=%u failed=0 left=0 error=\"an address was removed before the resets were done\"", n);
     }
+    if (r->sweep.connections.n_items > 0) {
+        socket_table_add_resets(r->sockets, &r->sweep.connections);
+    }
+    free(r->sweep.connections.items);
+    r->sweep.connections = (struct connection_list){};
     report(r);
     resets_poll(r);
 }
@@ -180,11 +174,12 @@ const char *resets_why_unsupported(const struct resets *r)
     return r->no_reset;
 }
 
-struct resets *resets_new(const struct context *context)
+struct resets *resets_new(const struct context *context, struct socket_table *sockets)
 {
     struct resets *r = daemon_alloc(sizeof *r);
 
     r->context = context;
+    r->sockets = sockets;
     r->sweep.job = (struct job){.work = reset, .data = &r->sweep, .done = on_done, .ud = r};
     return r;
 }
@@ -193,6 +188,7 @@ void resets_free(struct resets *r)
 {
     free(r->waiting_forwards.items);
     free(r->sweep.forwards.items);
+    free(r->sweep.connections.items);
     free(r);
 }
 

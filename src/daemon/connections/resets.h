@@ -3,12 +3,14 @@
 
 /* Resets the TCP connections of VIPs that move away, so that their clients reconnect at once. */
 
+#include "daemon/connections/socket_table.h"
 #include "daemon/context.h"
 #include "io/net/connections.h"
 
 struct resets;
 
-struct resets *resets_new(const struct context *context);
+/* The connections that are reset go into `sockets`, in case their resets do not reach the clients. */
+struct resets *resets_new(const struct context *context, struct socket_table *sockets);
 void resets_free(struct resets *resets);
 
 /* Finds out whether this kernel can reset connections. */

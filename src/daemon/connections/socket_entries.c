@@ -6,11 +6,11 @@
 #include "daemon/connections/socket_table_private.h"
 
 /*
- * The connections of a VIP that has left are kept for this long. Their resets may not have reached the
- * clients, and the VIP may have no next owner yet.
+ * The connections of a VIP that has left are kept until it has had another owner for this long. Their resets
+ * may not have reached the clients.
  */
 #define LEFT_VIP_KEEP_MS 120000
-/* Closed connections of a VIP that is still here must leave room for open ones. */
+/* Closed connections of a VIP that is here, or that has no owner, must leave room for open ones. */
 #define RETAINING_END_MAX (CONNECTIONS_MAX / 2)
 
 /* Returns whether that time is still to come. If so, a scan is due then. */
@@ -43,6 +43,10 @@ static bool must_keep_entry(struct socket_table *table, const struct local_socke
     }
     if (context_owns_vip(table->context, vip)) {
         return table->end <= RETAINING_END_MAX && await_expiry(table, table->retain_until_ms, now_ms);
+    }
+    if (vip->owner == SLOT_NONE && table->end <= RETAINING_END_MAX) {
+        *left_ms = 0;
+        return true;
     }
     if (*left_ms == 0) {
         *left_ms = now_ms;
@@ -80,6 +84,18 @@ static void set_entry_flags(struct socket_table *table, uint32_t index, bool is_
     table->ops->entry_changed(table->ud, index);
 }
 
+static void remove_entry(struct socket_table *table, uint32_t index)
+{
+    struct local_socket *entry = &table->entries[index];
+
+    /* If the VIP has returned, this node may have yet to send the tickle ACKs. */
+    if (entry->is_reset && !context_owns_vip(table->context, &table->context->table->vips[entry->vip])) {
+        table->ops->tickle_owed(table->ud, index, nullptr);
+    }
+    entry->is_used = false;
+    table->ops->entry_changed(table->ud, index);
+}
+
 static void remove_closed_entries(struct socket_table *table)
 {
     uint64_t now_ms = daemon_now_ms();
@@ -108,8 +124,7 @@ static void remove_closed_entries(struct socket_table *table)
         if (is_open) {
             table->left_ms[entry->vip] = 0;
         } else if (!must_keep_entry(table, entry, now_ms)) {
-            entry->is_used = false;
-            table->ops->entry_changed(table->ud, i);
+            remove_entry(table, i);
         }
     }
     while (table->end > 0 && !table->entries[table->end - 1].is_used) {
@@ -127,6 +142,25 @@ static bool is_forward_from_owner(const struct scan_job *scan, const struct conn
            bsearch(connection, list->items, list->n_items, sizeof *list->items, connections_compare) != NULL;
 }
 
+/* Fills the lowest free index from `first` on. Returns that index, or CONNECTIONS_MAX if the table is full.
+ */
+static uint32_t insert_entry(struct socket_table *table, uint32_t first, const struct local_socket *entry)
+{
+    uint32_t index = first;
+
+    while (index < CONNECTIONS_MAX && table->entries[index].is_used) {
+        index++;
+    }
+    if (index == CONNECTIONS_MAX) {
+        return index;
+    }
+    table->entries[index] = *entry;
+    table->left_ms[entry->vip] = 0;
+    table->end = MAX(index + 1, table->end);
+    table->ops->entry_changed(table->ud, index);
+    return index;
+}
+
 /* Adds each new connection to the socket table, at the lowest free index. Returns the number of connections
  * that were left out because the table is full. */
 static uint32_t add_new_entries(struct socket_table *table)
@@ -142,23 +176,53 @@ static uint32_t add_new_entries(struct socket_table *table)
         if (has_departed(table->tracking[slot]) && table->tracking[slot] != TRACKING_DEPARTED) {
             continue; /* The set is fixed. */
         }
-        while (index < CONNECTIONS_MAX && table->entries[index].is_used) {
-            index++;
-        }
+        const struct local_socket entry = {.connection = added->items[i],
+                                           .is_used = true,
+                                           .is_abandoned =
+                                               is_forward_from_owner(&table->scan, &added->items[i]),
+                                           .vip = (uint16_t)slot};
+        index = insert_entry(table, index, &entry);
         if (index == CONNECTIONS_MAX) {
             return added->n_items - i;
         }
-        table->entries[index] =
-            (struct local_socket){.connection = added->items[i],
-                                  .is_used = true,
-                                  .is_abandoned = is_forward_from_owner(&table->scan, &added->items[i]),
-                                  .vip = (uint16_t)slot};
-        table->left_ms[slot] = 0;
-        table->end = MAX(index + 1, table->end);
-        set_entry_flags(table, index, can_keep_connection(table, &table->entries[index]), false);
-        table->ops->entry_changed(table->ud, index);
+        set_entry_flags(table, index, can_keep_connection(table, &entry), false);
     }
     return 0;
+}
+
+/* Any node that may hold the VIP next must know of the connection, and that includes this node. */
+static void record_reset(struct socket_table *table, uint32_t index)
+{
+    struct local_socket *entry = &table->entries[index];
+
+    entry->is_reset = true;
+    table->standby_nodes |= get_standby_nodes(table, &table->context->table->vips[entry->vip]);
+    table->ops->tickle_owed(table->ud, index, &entry->connection);
+}
+
+void socket_table_apply_resets(struct socket_table *table)
+{
+    const struct scan_job *scan = &table->scan;
+    uint32_t index = 0;
+
+    for (uint32_t i = 0; i < scan->end; i++) {
+        if (bitset_test(scan->is_reset, (int)i)) {
+            record_reset(table, i);
+        }
+    }
+    FOR_FIRST(connection, scan->resets.items, scan->resets.n_items) {
+        int slot = table_vip_by_addr(table->context->table, &connection->local.addr);
+        if (slot == SLOT_NONE) {
+            continue;
+        }
+        const struct local_socket entry = {
+            .connection = *connection, .is_used = true, .is_abandoned = true, .vip = (uint16_t)slot};
+        index = insert_entry(table, index, &entry);
+        if (index == CONNECTIONS_MAX) {
+            return;
+        }
+        record_reset(table, index);
+    }
 }
 
 /* Records what this scan has found out about each departed VIP. */

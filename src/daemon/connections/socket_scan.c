@@ -8,11 +8,11 @@
 
 #include "daemon/connections/port_forwards.h"
 
-/* Compares the table's entries with the connections that the kernel has listed in `scan->added`. An entry
- * that is in the list is marked as open and removed from the list, so only new connections remain there. */
-static void match_entries_with_kernel_sockets(struct scan_job *scan)
+/* Compares the table's entries with a list of connections. An entry that is in the list gets its bit in
+ * `is_listed`, and is removed from the list, so only connections without an entry remain there. */
+static void match_entries(const struct scan_job *scan, struct connection_list *list,
+                          uint64_t is_listed[BITSET_WORDS])
 {
-    struct connection_list *list = &scan->added;
     uint64_t is_known[BITSET_WORDS] = {0};
     uint32_t n_added = 0;
 
@@ -24,7 +24,7 @@ static void match_entries_with_kernel_sockets(struct scan_job *scan)
         const struct connection *found = bsearch(&scan->entries[i].connection, list->items, list->n_items,
                                                  sizeof *list->items, connections_compare);
         if (found) {
-            bitset_assign(scan->is_open, (int)i, true);
+            bitset_assign(is_listed, (int)i, true);
             bitset_assign(is_known, (int)(found - list->items), true);
         }
     }
@@ -47,31 +47,6 @@ static bool update_connection_counters(struct scan_job *scan)
     return memcmp(&previous, &scan->counters, sizeof previous) != 0;
 }
 
-/* Appends a list to scan->added, and takes its items. */
-static int append_list(struct scan_job *scan, struct connection_list more)
-{
-    struct connection_list *all = &scan->added;
-
-    if (all->items == NULL) {
-        *all = more;
-        return 0;
-    }
-    AUTO_FREE struct connection *items = more.items;
-    uint32_t n_appended = MIN(more.n_items, CONNECTIONS_MAX - all->n_items);
-    all->n_omitted += more.n_omitted + more.n_items - n_appended;
-    if (n_appended == 0) {
-        return 0;
-    }
-    struct connection *grown = reallocarray(all->items, all->n_items + n_appended, sizeof *grown);
-    if (grown == NULL) {
-        return -ENOMEM;
-    }
-    memcpy(grown + all->n_items, items, n_appended * sizeof *grown);
-    all->items = grown;
-    all->n_items += n_appended;
-    return 0;
-}
-
 /* Lists the sockets of `n` addresses with `list_connections`, and appends them to scan->added. */
 static int append_connections(struct scan_job *scan, struct addr *addrs, uint32_t n,
                               int (*list_connections)(struct addr *addrs, uint32_t n,
@@ -86,7 +61,7 @@ static int append_connections(struct scan_job *scan, struct addr *addrs, uint32_
     if (err < 0) {
         return err;
     }
-    return append_list(scan, more);
+    return connections_append(&scan->added, &more);
 }
 
 static void mark_inner_sockets(struct scan_job *scan, const struct connection_list *inner)
@@ -113,7 +88,7 @@ static int append_unkept_forwards(struct scan_job *scan)
     free(forwards.inner.items);
     free(forwards.from_owner.items);
     free(forwards.to_other_address.items);
-    return append_list(scan, forwards.outer);
+    return connections_append(&scan->added, &forwards.outer);
 }
 
 static int list_all_connections(struct scan_job *scan)
@@ -138,7 +113,7 @@ static int list_all_connections(struct scan_job *scan)
     forward_probes_send(&scan->probes, &forwards.to_other_address, scan->since_departure_ms);
     free(forwards.to_other_address.items);
     scan->forwards_from_owner = forwards.from_owner;
-    err = append_list(scan, forwards.outer);
+    err = connections_append(&scan->added, &forwards.outer);
     if (err < 0) {
         return err;
     }
@@ -178,6 +153,10 @@ void socket_scan_run(void *data)
     uint64_t begin_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
 
     scan->err = 0;
+    if (scan->has_resets) {
+        memset(scan->is_reset, 0, sizeof scan->is_reset);
+        match_entries(scan, &scan->resets, scan->is_reset);
+    }
     scan->has_listed = update_connection_counters(scan) || scan->is_forced ||
                        scan->n_kept_addrs > 0; /* The counters omit port forwards and closing sockets. */
     if (scan->has_listed) {
@@ -189,7 +168,7 @@ void socket_scan_run(void *data)
             reset_omitted_connections(scan);
         }
         if (scan->added.n_items > 0) {
-            match_entries_with_kernel_sockets(scan);
+            match_entries(scan, &scan->added, scan->is_open);
         }
         if (scan->err == 0 && scan->n_kept_addrs > 0) {
             scan->err = abandon_hopeless_connections(scan);

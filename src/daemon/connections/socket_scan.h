@@ -17,6 +17,7 @@ struct local_socket
     bool is_kept;
     bool is_abandoned; /* The connection could not work without the VIP. */
     bool is_inner;     /* A port forward leads to this socket, and has its own entry. */
+    bool is_reset;     /* This node has destroyed the socket, and its RST may have been lost. */
     uint16_t vip;      /* the slot of the VIP with the local address */
 };
 
@@ -43,6 +44,8 @@ struct scan_job
     struct kept_needs *needs;              /* describes those, and has results too */
     uint32_t n_unkept_addrs;
     struct addr unkept_addrs[VIPS_MAX]; /* of the VIPs that have just left, and keep no connections */
+    bool has_resets;
+    struct connection_list resets; /* The scan leaves those reset connections here that have no entry. */
 
     /* The scan stores its results in the following fields. */
     struct connection_counters counters;
@@ -53,6 +56,7 @@ struct scan_job
     uint64_t is_open[BITSET_WORDS];             /* bit set of the entries whose connections still exist */
     uint64_t is_abandoned[BITSET_WORDS];        /* bit set of the open ones that this scan has given up */
     uint64_t is_inner[BITSET_WORDS];            /* bit set of the sockets to which a port forward leads */
+    uint64_t is_reset[BITSET_WORDS];            /* bit set of the entries that were in `resets` */
     uint64_t cpu_time_ns;
 };
 

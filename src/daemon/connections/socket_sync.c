@@ -210,6 +210,13 @@ static void on_entry_changed(void *ud, uint32_t index)
     }
 }
 
+static void on_tickle_owed(void *ud, uint32_t index, const struct connection *connection)
+{
+    struct socket_sync *sync = ud;
+
+    tickles_store_own_connection(sync->tickles, index, connection);
+}
+
 static void on_socket_scan_done(void *ud)
 {
     struct socket_sync *sync = ud;
@@ -274,8 +281,8 @@ void socket_sync_receive(struct socket_sync *sync, int node, const void *bytes, 
 
 /* ---------------------------------------------------------------- Start and stop */
 
-static const struct socket_table_ops TABLE_OPS = {.entry_changed = on_entry_changed,
-                                                  .round_done = on_socket_scan_done};
+static const struct socket_table_ops TABLE_OPS = {
+    .entry_changed = on_entry_changed, .tickle_owed = on_tickle_owed, .round_done = on_socket_scan_done};
 
 struct socket_sync *socket_sync_new(const struct context *context, const struct members *members,
                                     struct datagrams *datagrams, struct tickles *tickles)

@@ -59,10 +59,12 @@ static void collect_tracked_vips(struct socket_table *table)
 {
     const struct context *context = table->context;
     struct scan_job *scan = &table->scan;
-    uint64_t candidates = 0;
 
     table->table_changed = context->table->changed;
-    table->standby_nodes = 0;
+    table->candidates = 0;
+    if (table->end == 0) {
+        table->standby_nodes = 0; /* Otherwise the entries may belong to a VIP that has left. */
+    }
     scan->n_addrs = 0;
     scan->n_stateless_addrs = 0;
     scan->n_kept_addrs = 0;
@@ -77,11 +79,11 @@ static void collect_tracked_vips(struct socket_table *table)
     scan->is_forced = true;
     FOR_OTHERS(slot, node, context) {
         if (!node->witness) {
-            candidates |= UINT64_C(1) << slot;
+            table->candidates |= UINT64_C(1) << slot;
         }
     }
     FOR_USED_VIPS(slot, vip, context->table) {
-        uint64_t standby_nodes = vip->settings.nodes == 0 ? candidates : candidates & vip->settings.nodes;
+        uint64_t standby_nodes = get_standby_nodes(table, vip);
         if (keeping_suits_vip(context->table, vip)) {
             table->has_stateless_vips = true;
             table->standby_nodes |= standby_nodes;
@@ -112,10 +114,14 @@ static void begin_socket_scan(void *ud)
     if (table->table_changed != table->context->table->changed || table->has_tracking_changed) {
         collect_tracked_vips(table);
     }
-    if (scan->n_addrs == 0 && scan->n_unkept_addrs == 0 && table->end == 0 && !table->has_stateless_vips) {
+    scan->resets = table->waiting_resets;
+    scan->has_resets = scan->resets.n_items > 0;
+    table->waiting_resets = (struct connection_list){};
+    bool has_work = scan->n_addrs > 0 || scan->n_unkept_addrs > 0 || scan->has_resets;
+    if (!has_work && table->end == 0 && !table->has_stateless_vips) {
         return;
     }
-    if (table->next_expiry_ms != 0 && daemon_now_ms() >= table->next_expiry_ms) {
+    if (scan->has_resets || (table->next_expiry_ms != 0 && daemon_now_ms() >= table->next_expiry_ms)) {
         scan->is_forced = true;
     }
     if (scan->has_departed_vip) {
@@ -146,9 +152,14 @@ static void finish_socket_scan(void *ud)
     struct socket_table *table = ud;
     struct scan_job *scan = &table->scan;
 
+    if (scan->has_resets) {
+        socket_table_apply_resets(table);
+    }
     if (scan->has_listed) {
         socket_table_apply_scan(table);
     }
+    free(scan->resets.items);
+    scan->resets = (struct connection_list){};
     free(scan->added.items);
     scan->added = (struct connection_list){0};
     free(scan->forwards_from_owner.items);
@@ -191,16 +202,31 @@ bool socket_table_is_vip_needed(const struct socket_table *table, int slot)
     return bitset_test(table->is_needed, slot);
 }
 
-/* Discards what a running scan finds for the VIP, and schedules another scan. */
-static void rescan_vip(struct socket_table *table, int slot, bool is_urgent)
+static void schedule_scan(struct socket_table *table, bool is_urgent)
 {
-    table->has_tracking_changed = true;
-    bitset_assign(table->is_scan_outdated, slot, true);
     table->is_scan_urgent |= is_urgent;
     if (!job_is_pending(&table->scan.job)) {
         timer_start_unless_due_sooner(&table->timer, begin_socket_scan,
                                       table->is_scan_urgent ? 0 : ROUND_INTERVAL_MS);
     }
+}
+
+/* Discards what a running scan finds for the VIP, and schedules another scan. */
+static void rescan_vip(struct socket_table *table, int slot, bool is_urgent)
+{
+    table->has_tracking_changed = true;
+    bitset_assign(table->is_scan_outdated, slot, true);
+    schedule_scan(table, is_urgent);
+}
+
+void socket_table_add_resets(struct socket_table *table, struct connection_list *connections)
+{
+    int err = connections_append(&table->waiting_resets, connections);
+
+    if (err < 0) {
+        log_write(LOG_TICKLE_FAILED, "what=list error=\"%s\"", strerror(-err));
+    }
+    schedule_scan(table, true);
 }
 
 void socket_table_add_port_forwards(struct socket_table *table, int slot)
@@ -218,7 +244,10 @@ void socket_table_retain_closed(struct socket_table *table, uint64_t until_ms)
 
 bool socket_table_owes_scan(const struct socket_table *table)
 {
-    return table->is_scan_urgent || (job_is_pending(&table->scan.job) && table->scan.n_unkept_addrs > 0);
+    const struct scan_job *scan = &table->scan;
+
+    return table->is_scan_urgent ||
+           (job_is_pending(&scan->job) && (scan->n_unkept_addrs > 0 || scan->has_resets));
 }
 
 void socket_table_set_tracking(struct socket_table *table, int slot, enum socket_tracking tracking)
@@ -282,6 +311,8 @@ void socket_table_close(struct socket_table *table)
 
 void socket_table_free(struct socket_table *table)
 {
+    free(table->waiting_resets.items);
+    free(table->scan.resets.items);
     free(table->scan.added.items);
     free(table->scan.forwards_from_owner.items);
     kept_needs_free(table->scan.needs);

@@ -26,6 +26,9 @@ struct socket_table_ops
 {
     /* The entry with this index has been filled or emptied. */
     void (*entry_changed)(void *ud, uint32_t index);
+    /* This node must send the client of that entry tickle ACKs if it holds the VIP again. A `connection` of
+     * nullptr withdraws that duty. */
+    void (*tickle_owed)(void *ud, uint32_t index, const struct connection *connection);
     /* A scan of the kernel's sockets has finished. Scans run about once a second while the node has VIPs or
      * the socket table has entries. */
     void (*round_done)(void *ud);
@@ -62,6 +65,10 @@ bool socket_table_is_vip_needed(const struct socket_table *table, int slot);
  * kept. They have no socket to reset, so their clients depend on the holder's tickle ACKs. */
 void socket_table_add_port_forwards(struct socket_table *table, int slot);
 
+/* Adds the connections whose sockets this host has just destroyed, and empties the list. If their resets did
+ * not reach the clients, the tickle ACKs of the VIP's next holder do. */
+void socket_table_add_resets(struct socket_table *table, struct connection_list *connections);
+
 /* Keeps the entries of closed connections until that time, because this host may have no route for their
  * resets. Their clients then get tickle ACKs if the VIP moves. */
 void socket_table_retain_closed(struct socket_table *table, uint64_t until_ms);
@@ -82,7 +89,7 @@ bool socket_table_has_stateless_vips(const struct socket_table *table);
 /* Returns one more than the highest index in use, or 0 if the table is empty. */
 uint32_t socket_table_get_end_index(const struct socket_table *table);
 
-/* Returns the bit mask of the other nodes that may hold a VIP of this node. */
+/* Returns the bit mask of the other nodes that may hold a VIP of this node, or one that has entries. */
 uint64_t socket_table_get_standby_nodes(const struct socket_table *table);
 
 #endif

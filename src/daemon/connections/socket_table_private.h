@@ -14,8 +14,10 @@ struct socket_table
     void *ud;
     struct timer timer;
     uint64_t table_changed; /* the cluster table's `changed` when the VIPs were last collected */
+    uint64_t candidates;    /* the other nodes that are no witnesses */
     uint64_t standby_nodes;
-    uint64_t departure_ms;   /* when a scan for a departed VIP began last */
+    struct connection_list waiting_resets; /* The next scan takes them. */
+    uint64_t departure_ms;                 /* when a scan for a departed VIP began last */
     uint64_t next_expiry_ms; /* when the entries of a VIP that has left are due to be removed, or 0 */
     int last_logged_error;
     bool has_logged_overflow;
@@ -41,6 +43,15 @@ static inline bool has_departed(enum socket_tracking tracking)
 {
     return tracking != TRACKING_ORDINARY && tracking != TRACKING_HELD;
 }
+
+/* Returns the other nodes that may hold the VIP. */
+static inline uint64_t get_standby_nodes(const struct socket_table *table, const struct vip *vip)
+{
+    return vip->settings.nodes == 0 ? table->candidates : table->candidates & vip->settings.nodes;
+}
+
+/* Gives each reset connection of a scan an entry. It must be called before socket_table_apply_scan(). */
+void socket_table_apply_resets(struct socket_table *table);
 
 /* Applies the results of a scan that has listed the connections, or logs its error. */
 void socket_table_apply_scan(struct socket_table *table);

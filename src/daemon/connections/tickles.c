@@ -30,7 +30,8 @@ struct remote_socket
     bool is_used;
 };
 
-/* This node's copy of the socket table of another node. */
+/* This node's copy of the socket table of another node. In its own slot, it has only the connections that it
+ * has reset. */
 struct remote_table
 {
     struct remote_socket *entries; /* CONNECTIONS_MAX entries, or NULL */
@@ -38,7 +39,7 @@ struct remote_table
     uint32_t n_used;
 };
 
-/* The state of one pass over the socket tables of all other nodes, which sends the tickle ACKs that are due.
+/* The state of one pass over the socket tables of all nodes, which sends the tickle ACKs that are due.
  * A pass may take many timer ticks. */
 struct tickle_pass
 {
@@ -59,6 +60,7 @@ struct tickles
     struct timer timer;
     struct tickle_pass pass;
     int fds[2]; /* for IPv4 and IPv6; they are open only during a pass */
+    bool has_stored_entries;
     uint64_t n_learned;
     uint64_t n_tickled;
     struct remote_table tables[NODES_MAX];
@@ -146,7 +148,7 @@ static void close_sockets(struct tickles *tickles)
 
 static void clear_entry(struct remote_table *table, uint32_t index)
 {
-    if (table->entries[index].is_used) {
+    if (index < table->end && table->entries[index].is_used) {
         table->entries[index].is_used = false;
         table->n_used--;
     }
@@ -257,9 +259,31 @@ static void schedule_tickle_pass(struct tickles *tickles)
 
 void tickles_schedule_acks(struct tickles *tickles)
 {
-    if (tickles->n_learned > 0) {
+    if (tickles->has_stored_entries) {
         schedule_tickle_pass(tickles);
     }
+}
+
+/* Replaces the entry with that index. Returns 0 or -ENOMEM. */
+static int store_entry(struct tickles *tickles, struct remote_table *table, uint32_t index,
+                       const struct connection *connection, bool is_kept)
+{
+    if (!table->entries) {
+        table->entries = calloc(CONNECTIONS_MAX, sizeof *table->entries);
+    }
+    if (!table->entries) {
+        return -ENOMEM;
+    }
+    clear_entry(table, index);
+    table->end = MAX(index + 1, table->end);
+    table->entries[index] =
+        (struct remote_socket){.connection = *connection, .is_kept = is_kept, .is_used = true};
+    table->n_used++;
+    tickles->has_stored_entries = true;
+    if (find_held_vip(tickles->context, &connection->local.addr) != SLOT_NONE) {
+        schedule_tickle_pass(tickles); /* This node got the VIP before it learned of the connection. */
+    }
+    return 0;
 }
 
 int tickles_store_connection_updates(struct tickles *tickles, int node, const struct flow_copy *updates,
@@ -267,32 +291,38 @@ int tickles_store_connection_updates(struct tickles *tickles, int node, const st
 {
     struct remote_table *table = &tickles->tables[node];
 
-    if (!table->entries) {
-        table->entries = calloc(CONNECTIONS_MAX, sizeof *table->entries);
-    }
-    if (!table->entries) {
-        return -ENOMEM;
-    }
     FOR_FIRST(update, updates, n) {
         uint32_t index = update->port;
-        clear_entry(table, index);
         if (update->ended) {
+            clear_entry(table, index);
             tickles->listener->entry_changed(tickles->ud, NULL);
             continue;
         }
-        table->end = MAX(index + 1, table->end);
-        table->entries[index] =
-            (struct remote_socket){.connection = {.local = update->vip, .remote = update->client},
-                                   .is_kept = update->kept,
-                                   .is_used = true};
-        tickles->listener->entry_changed(tickles->ud, tickles_get_kept_connection(tickles, node, index));
-        table->n_used++;
-        tickles->n_learned++;
-        if (find_held_vip(tickles->context, &update->vip.addr) != SLOT_NONE) {
-            schedule_tickle_pass(tickles); /* This node got the VIP before it learned of the connection. */
+        const struct connection connection = {.local = update->vip, .remote = update->client};
+        int err = store_entry(tickles, table, index, &connection, update->kept);
+        if (err < 0) {
+            return err;
         }
+        tickles->listener->entry_changed(tickles->ud, tickles_get_kept_connection(tickles, node, index));
+        tickles->n_learned++;
     }
     return 0;
+}
+
+void tickles_store_own_connection(struct tickles *tickles, uint32_t index,
+                                  const struct connection *connection)
+{
+    int self = context_own_slot(tickles->context);
+
+    if (self == SLOT_NONE) {
+        return;
+    }
+    if (connection == nullptr) {
+        clear_entry(&tickles->tables[self], index);
+        return;
+    }
+    /* Without memory, the client depends on the reset that the kernel has sent. */
+    (void)store_entry(tickles, &tickles->tables[self], index, connection, false);
 }
 
 void tickles_forget_node(struct tickles *tickles, int node)

@@ -41,6 +41,11 @@ const struct connection *tickles_get_kept_connection(const struct tickles *tickl
 NODISCARD int tickles_store_connection_updates(struct tickles *tickles, int node,
                                                const struct flow_copy *updates, size_t n);
 
+/* Stores a connection that this node has reset, under its index in this node's socket table. Its client gets
+ * tickle ACKs if the VIP returns. A `connection` of nullptr clears that index. */
+void tickles_store_own_connection(struct tickles *tickles, uint32_t index,
+                                  const struct connection *connection);
+
 /* Forgets the socket table of the node in that slot. */
 void tickles_forget_node(struct tickles *tickles, int node);
 

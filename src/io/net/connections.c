@@ -106,6 +106,7 @@ struct sweep
     uint32_t states;          /* the TCP states of the sockets to list, as a bit mask */
     const struct connection_list *spared; /* the sockets that are not to be listed, or NULL */
     const struct connection_list *only;   /* the only sockets that are to be listed, or NULL */
+    struct connection_list *ret_found;    /* receives the sockets that were to be reset, unless it is NULL */
     uint32_t n_found;
     struct found *found;
     struct connections_result *result;
@@ -251,6 +252,20 @@ static int list_both_families(struct nl_sock *sock, struct sweep *sweep)
     return list(sock, AF_INET6, sweep);
 }
 
+/* Converts the sockets that a sweep has found. Returns 0 or -ENOMEM. */
+static int convert_found_sockets(const struct sweep *sweep, struct connection_list *ret)
+{
+    struct connection *items = calloc(MAX(sweep->n_found, 1), sizeof *items);
+    if (items == NULL) {
+        return -ENOMEM;
+    }
+    for (uint32_t i = 0; i < sweep->n_found; i++) {
+        items[i] = convert_socket(&sweep->found[i]);
+    }
+    *ret = (struct connection_list){.items = items, .n_items = sweep->n_found, .n_omitted = sweep->result->left};
+    return 0;
+}
+
 /* Resets the sockets that the sweep selects among those of the addresses. */
 static void reset_selected(struct addr *addrs, uint32_t n, struct sweep sweep, struct connections_result *ret)
 {
@@ -273,12 +288,15 @@ static void reset_selected(struct addr *addrs, uint32_t n, struct sweep sweep, s
         }
         priority_breathe();
     }
+    if (sweep.ret_found != nullptr && convert_found_sockets(&sweep, sweep.ret_found) < 0) {
+        ret->err = -ENOMEM;
+    }
     free(sweep.found);
 }
 
-void connections_reset(struct addr *addrs, uint32_t n, struct connections_result *ret)
+void connections_reset(struct addr *addrs, uint32_t n, struct connections_result *ret, struct connection_list *ret_connections)
 {
-    reset_selected(addrs, n, (struct sweep){0}, ret);
+    reset_selected(addrs, n, (struct sweep){.ret_found = ret_connections}, ret);
 }
 
 void connections_reset_except(struct addr *addrs, uint32_t n, const struct connection_list *spared, struct connections_result *ret)
@@ -291,17 +309,28 @@ void connections_reset_only(struct addr *addrs, uint32_t n, const struct connect
     reset_selected(addrs, n, (struct sweep){.only = only}, ret);
 }
 
-/* Converts the sockets that a sweep has found. Returns 0 or -ENOMEM. */
-static int convert_found_sockets(const struct sweep *sweep, struct connection_list *ret)
+int connections_append(struct connection_list *list, struct connection_list *more)
 {
-    struct connection *items = calloc(MAX(sweep->n_found, 1), sizeof *items);
-    if (items == NULL) {
+    const struct connection_list taken = *more;
+
+    *more = (struct connection_list){};
+    if (list->items == nullptr) {
+        *list = taken;
+        return 0;
+    }
+    AUTO_FREE struct connection *items = taken.items;
+    uint32_t n_appended = MIN(taken.n_items, CONNECTIONS_MAX - list->n_items);
+    list->n_omitted += taken.n_omitted + taken.n_items - n_appended;
+    if (n_appended == 0) {
+        return 0;
+    }
+    struct connection *grown = reallocarray(list->items, list->n_items + n_appended, sizeof *grown);
+    if (grown == nullptr) {
         return -ENOMEM;
     }
-    for (uint32_t i = 0; i < sweep->n_found; i++) {
-        items[i] = convert_socket(&sweep->found[i]);
-    }
-    *ret = (struct connection_list){.items = items, .n_items = sweep->n_found, .n_omitted = sweep->result->left};
+    memcpy(grown + list->n_items, items, n_appended * sizeof *grown);
+    list->items = grown;
+    list->n_items += n_appended;
     return 0;
 }
 

@@ -19,9 +19,6 @@ struct connections_result
 /* 0; -EOPNOTSUPP: this kernel cannot (CONFIG_INET_DIAG_DESTROY), -EPERM: this process may not (CAP_NET_ADMIN), or another -errno. */
 NODISCARD int connections_can_reset(void);
 
-/* Those of addrs[n], n at least 1, which are sorted by it. It takes 10 us for each connection: not for the event loop. */
-void connections_reset(struct addr *addrs, uint32_t n, struct connections_result *ret);
-
 /* The two ends of a TCP connection of this host. */
 struct connection
 {
@@ -35,6 +32,13 @@ struct connection_list
     uint32_t n_items;
     uint32_t n_omitted; /* the connections beyond CONNECTIONS_MAX */
 };
+
+/* Resets the connections of the `n` addresses, and sorts `addrs`. `n` must be at least 1. It lists these connections in `ret_connections`, unless that
+ * is nullptr, and the caller frees the items. It takes 10 us for each connection, so the event loop must not call this function. */
+void connections_reset(struct addr *addrs, uint32_t n, struct connections_result *ret, struct connection_list *ret_connections);
+
+/* Appends the connections of `more` to `list`, up to CONNECTIONS_MAX in all, and empties `more`. Returns 0 or -ENOMEM. */
+NODISCARD int connections_append(struct connection_list *list, struct connection_list *more);
 
 /* Lists the established connections whose local address is one of the `n` addresses, and sorts `addrs`. `n` must be at least 1. Returns 0 or a
  * negative errno. The caller frees ret->items. The kernel walks its whole table of sockets, so the event loop must not call this function. */

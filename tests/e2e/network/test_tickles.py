@@ -1,20 +1,22 @@
-"""Tests that clients which only wait are reset when the owner of a plain VIP fails (docs/design/tickles.md)."""
+"""Tests that clients which only wait are reset when the owner of a plain VIP fails or is overloaded (docs/design/tickles.md)."""
 
 import contextlib
 import resource
 import select
+import signal
 import socket
 import time
 
 import pytest
 
 import kernel
-from cluster import CALM, PORT as CLUSTER_PORT, Cluster, run, wait_until
+from cluster import CALM, HARNESS, PORT as CLUSTER_PORT, TOP, Cluster, run, wait_until
 from reported import has_logged
 from rtnl_lock import hold_rtnl_lock
 from service_probes import read_metric
 from stories import cut_power
 from waits import stays
+from witness import compiled
 
 WAIT_S = 30
 PORT = 7070
@@ -54,7 +56,10 @@ def sockets():
 @pytest.fixture
 def cluster(sockets):
     """A cluster whose nodes talk over a network of their own. A server of node a listens, and never sends anything."""
+    library = compiled(TOP / "build" / "e2e", HARNESS / "held_socket_lists.c", ["-shared", "-fPIC"])
     with Cluster(3, profile=CALM, separate=True) as made:
+        made.overload = made.folder / "overload"
+        made["a"].start(before=("env", f"LD_PRELOAD={library}", f"HELD_SOCKET_LISTS={made.overload}"))
         made.start().wait_formed()
         made.server = kernel.inside(
             made["a"].netns, lambda: socket.create_server(("::", PORT), family=socket.AF_INET6, dualstack_ipv6=True)
@@ -168,6 +173,61 @@ def test_waiting_clients_are_reset_when_the_owners_own_resets_are_lost(cluster, 
     wait_until_learned(b, len(clients))
     b.vipctl("drain", "a", "--force")
     may_hold.touch()
+    wait_until_reset(clients)
+
+
+@contextlib.contextmanager
+def overload_owner(cluster):
+    """Node a neither lists nor resets its sockets until the block ends."""
+    cluster.overload.touch()
+    try:
+        yield
+    finally:
+        cluster.overload.unlink()
+
+
+def test_waiting_clients_are_reset_when_the_address_goes_before_the_resets(cluster, sockets):
+    a, b, _ = cluster
+    add_vip(cluster, f"{VIP4}/16")
+
+    with overload_owner(cluster):
+        clients = connect(cluster, sockets, VIP4, 20)
+        b.vipctl("vip", "disable", VIP4, "--wait")
+        wait_until(lambda: not a.has(VIP4), "a has released the VIP")
+    wait_until(lambda: a.exec("ss", "-Htn", "src", VIP4).stdout == "", "a has destroyed the sockets")
+    assert count_ended(clients) == 0
+    b.vipctl("vip", "enable", VIP4, "--wait")
+    wait_until(lambda: a.has(VIP4), "the VIP returns to the node that has lost the resets")
+    wait_until_reset(clients)
+
+    with overload_owner(cluster):
+        clients = connect(cluster, sockets, VIP4, 20)
+        cluster.move(VIP4, b)
+    wait_until_reset(clients)
+
+
+@pytest.mark.release
+def test_waiting_clients_are_reset_when_an_overloaded_owner_stops(cluster, sockets):
+    a, b, _ = cluster
+    add_vip(cluster, f"{VIP4}/16")
+
+    with overload_owner(cluster):
+        clients = connect(cluster, sockets, VIP4, 20)
+        a.signal(signal.SIGTERM)
+        wait_until(lambda: b.has(VIP4), "b has the VIP")
+    wait_until_reset(clients)
+    assert a.process.wait(WAIT_S) == 0
+
+
+@pytest.mark.release
+def test_waiting_clients_are_reset_when_the_owner_has_stalled_beyond_its_lease(cluster, sockets):
+    a, b, _ = cluster
+    add_vip(cluster, f"{VIP4}/16")
+
+    a.stop()
+    clients = connect(cluster, sockets, VIP4, 20)
+    wait_until(lambda: b.has(VIP4), "b has the VIP")
+    a.cont()
     wait_until_reset(clients)
 
 

@@ -97,7 +97,10 @@ static uint32_t reset(const char *const *texts, uint32_t n)
     for (uint32_t i = 0; i < n; i++) {
         addrs[i] = address(texts[i]);
     }
-    connections_reset(addrs, n, &result);
+    struct connection_list connections = {};
+    connections_reset(addrs, n, &result, &connections);
+    free(connections.items);
+    assert_int_equal(connections.n_items, result.reset);
     assert_int_equal(result.err, 0);
     assert_int_equal(result.failed, 0);
     return result.reset;
