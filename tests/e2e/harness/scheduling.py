@@ -31,12 +31,28 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "exclusive: it holds the rtnl lock or floods the machine, so no other test runs beside it")
     config.addinivalue_line("markers", "weight(slots): it takes the place of that many ordinary tests in a parallel run")
     config.addinivalue_line("markers", "late: it needs a build that tests/run makes beside the other tests, so it starts after them")
+    config.addinivalue_line("markers", "in_ci(ids): CI runs only these cases of a parametrised test, and a release runs the others")
     if config.getoption("without_daemons"):
         Cluster.__init__ = witnesses.start_process = leave_for_later
 
 
 def leave_for_later(*_arguments, **_options):
     pytest.skip(NEEDS_DAEMONS)
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_pycollect_makeitem():
+    """Gives the marker `release` to the cases of a test that its marker `in_ci` does not name."""
+    cases = (yield).get_result()
+    marker = cases[0].get_closest_marker("in_ci") if cases and isinstance(cases, list) else None
+    if marker is None:
+        return
+    unknown = set(marker.args) - {case.callspec.id for case in cases}
+    if unknown:
+        raise ValueError(f"{cases[0].originalname} has no cases {sorted(unknown)}")
+    for case in cases:
+        if case.callspec.id not in marker.args:
+            case.add_marker(pytest.mark.release)
 
 
 def get_stored_duration_s(durations, item):
