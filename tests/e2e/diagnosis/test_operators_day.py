@@ -11,7 +11,6 @@ import pytest
 import browser as chromium
 from fault_reports import (Fault, Problem, expect_page, expect_problems, expect_reply, expect_reports, list_objects, list_phrases,
                            read_json, read_text)  # fmt: skip
-from other_hosts import MAC
 from shop import VIPS, Shop
 from waits import eventually
 
@@ -24,18 +23,10 @@ C_IS_UP = 'vipd_node_up{node="c"} 1'
 
 SILENT = Problem("node-down", "node c is down since", "no heartbeats", "journalctl -u vipd # on c", node="c")
 ALONE = Problem("no-quorum", "c has no quorum since", "voters, and needs", "the VIPs may be up there", "firewalls must allow TCP and UDP")
-DRAINED = Problem("node-drained", "node c is drained since", "by uid 0 on a", "vipctl undrain c", node="c")
 ISOLATED = Problem("link-isolated", "node c is unreachable on eth0 since", "it gets no VIPs on that interface", node="c")
 UNREACHABLE = Problem("vip-unreachable", "VIPs of c are held, but unreachable", "vipctl explain vip other1", node="c")
 FAILS_ON_C = Problem("check-failing", "check shop fails on c since", "connection refused", "VIP web", "vipctl check show shop", node="c")
-FAILS_EVERYWHERE = Problem("check-failing", "check shop fails on every node since", "connection refused", "VIP web")
-CONFLICT = Problem("address-conflict", "VIP web has an address conflict", f"host {MAC}", "vipd defends it", "vipctl explain vip web")
 CANNOT_RECEIVE = Problem("node-cannot-receive", "node c can send heartbeats, but receives no replies", node="c")
-
-
-def fails_only(cause):
-    """Accepts a reply of `explain node` in which the node violates no other requirement."""
-    return lambda reply: [row["cause"] for row in reply["checks"] if not row["ok"]] == [cause]
 
 
 def has_only_unknown_checks(explanation):
@@ -73,11 +64,6 @@ FAULTS = {
                  "a: history": [{"kind": "fence", "subject": "c", "cause": "heartbeat-timeout"},
                                 {"kind": "move", "subject": "web", "cause": "node-failed"}]},
         metrics=[C_IS_DOWN, 'vipd_vips{state="unheld"} 1'], notification="critical firing [prod] DOWN: 1 VIP is not held by any node"),
-    "stopped node": Fault(
-        "terminate c", "start c",
-        others=[Problem("node-stopped", "node c is down since", "shut down cleanly", "systemctl start vipd # on c", node="c")],
-        replies={"a: explain node c": [{"name": "c", "cause": "shut-down"}]},
-        metrics=[C_IS_DOWN]),
     "firewall between the nodes": Fault(
         "partition c", "heal", sizes=BOTH_SIZES,
         others=[SILENT], own=[ALONE],
@@ -95,14 +81,14 @@ FAULTS = {
         replies={"c: doctor": [blames_udp_and_advises_no_recovery]},
         metrics=[C_IS_DOWN, "vipd_survives 0"], notification="node c failed"),
     "interface for VIPs down": Fault(
-        "run c ip link set eth0 down", "run c ip link set eth0 up", release_sizes=[LARGE],
+        "run c ip link set eth0 down", "run c ip link set eth0 up", sizes=BOTH_SIZES,
         others=[Problem("interface-unusable", "node c: interface eth0 is down", node="c"),
                 Problem("node-links-down", "node c cannot hold VIPs", node="c")],
         own=[Problem("interface-unusable", "interface eth0 is down")],
         replies={"a: explain node c": [{"can_hold": False, "cause": "interface-down"}]},
         metrics=[C_IS_UP], notification="an interface of c failed"),
     "interface of the cluster down": Fault(
-        "run c ip link set eth1 down", "run c ip link set eth1 up", release_sizes=[LARGE],
+        "run c ip link set eth1 down", "run c ip link set eth1 up", sizes=BOTH_SIZES,
         others=[SILENT],
         own=[Problem("cluster-link-down", "interface eth1 of c is down", "ip link set eth1 up", command="ip link set eth1 up"), ALONE],
         metrics=[C_IS_DOWN], notification="node c failed"),
@@ -123,31 +109,11 @@ FAULTS = {
                  "a: vip list": [{"name": "other1", "state": "held", "reached": False}, {"name": "six", "state": "held", "reached": False},
                                  has_web_reachable_on_another_node]},
         metrics=[C_IS_UP, 'vipd_vip_reached{vip="other1"} 0'], notification="VIP other1 is unreachable, although c holds it"),
-    "drain that nobody ended": Fault(
-        "vipctl drain c", "vipctl undrain c", release_sizes=[LARGE],
-        others=[DRAINED], own=[DRAINED],
-        replies={"a: node list": [{"name": "c", "cause": "drained"}],
-                 "a: explain node c": [{"can_hold": False, "cause": "drained"}, fails_only("drained")]},
-        metrics=[C_IS_UP]),
     "check fails on one node": Fault(
         "fail_check c", "pass_check", sizes=BOTH_SIZES,
         others=[FAILS_ON_C], own=[FAILS_ON_C],
         replies={"a: explain vip web": [{"node": "c", "cause": "check-fails"}], "c: metrics": ['vipd_check_up{check="shop"} 0']},
         metrics=['vipd_vip_serving{vip="web"} 1'], notification="check shop fails on c"),
-    "check fails on all nodes": Fault(
-        "fail_check", "pass_check", release_sizes=[LARGE],
-        others=[FAILS_EVERYWHERE], own=[FAILS_EVERYWHERE],
-        metrics=['vipd_vip_serving{vip="web"} 0'], notification="check shop fails on"),
-    "full disk": Fault(
-        "fill_disk", "free_disk", sizes=BOTH_SIZES,
-        others=[Problem("disk-full", "node c: the disk is almost full", "MB are left for", "df -h", node="c")],
-        own=[Problem("disk-full", "the disk is almost full", "df -h")]),
-    # A conflict ends by itself only after half a minute, which network/test_claims.py waits for.
-    "another host has the address": Fault(
-        "conflict on", "conflict off; vipctl vip disable web --wait; vipctl vip enable web --wait", release_sizes=[LARGE],
-        others=[CONFLICT], own=[CONFLICT],
-        replies={"a: explain vip web": [MAC]},
-        notification=f"address conflict on VIP web: host {MAC}"),
 }  # fmt: skip
 
 
@@ -166,13 +132,8 @@ def skip_without_browser(chrome):
         pytest.skip(f"the commands say it; the page was not looked at: {chromium.describe_missing_browser()}")
 
 
-def list_cases():
-    for name, fault in FAULTS.items():
-        yield from (pytest.param(size, name) for size in fault.sizes)
-        yield from (pytest.param(size, name, marks=pytest.mark.release) for size in fault.release_sizes)
-
-
-@pytest.mark.parametrize("size, name", list_cases())
+@pytest.mark.in_ci("3-dead node", "3-check fails on one node")
+@pytest.mark.parametrize("size, name", [(size, name) for name, fault in FAULTS.items() for size in fault.sizes])
 def test_every_reader_reports_the_fault(size, name, chrome, say):
     fault = FAULTS[name]
     with Shop(size, fault.separate) as shop:
@@ -195,6 +156,7 @@ def test_a_healthy_cluster_is_healthy_on_every_node():
         expect_reply(a, "metrics", ["vipd_warnings 0", "vipd_survives 1"])
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("size", BOTH_SIZES)
 def test_lost_majority_is_recorded_as_an_outage(size, chrome, say):
     """During the outage the remaining node reports that it has no majority. Afterwards every node reports

@@ -35,7 +35,6 @@ class Fault:
     notification  A phrase of a message, or None if the fault sends none.
     then          A second fault that follows before anything is mended.
     sizes         The numbers of nodes with which the row runs.
-    release_sizes Further numbers of nodes, with which it runs only in `tests/run --release`.
     separate      Whether the cluster's own traffic uses eth1 instead of the VIPs' eth0.
     """
 
@@ -48,7 +47,6 @@ class Fault:
     notification: str | None = None
     then: "Fault | None" = None
     sizes: tuple = (3,)
-    release_sizes: tuple = ()
     separate: bool = True
 
 

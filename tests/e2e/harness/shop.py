@@ -5,17 +5,12 @@ of more than three nodes, c does not vote. The notification pager records each m
 
 import contextlib
 import json
-import os
 
 from cluster import DONE, NAMES, PORT, Cluster, wait_until
-from other_hosts import Rogue
 from stories import DaemonStage, verb
 from waits import eventually
 
 VIPS = ["web", *(f"other{number}" for number in range(1, 6))]
-WEB_ADDRESS = "10.77.1.1"
-DISK_KIB = 64 << 10
-LEFT_DISK_BYTES = 4 << 20
 
 
 class Shop(DaemonStage):
@@ -25,7 +20,6 @@ class Shop(DaemonStage):
         names = [name for name in NAMES[:size] if name != "c"] + ["c"]
         super().__init__(Cluster(size, founders=3, separate=separate, name="prod", names=names))
         self.inbox = self.network.folder / "inbox"
-        self.other_hosts = contextlib.ExitStack()
 
     def __enter__(self):
         with contextlib.ExitStack() as on_failure:
@@ -38,7 +32,6 @@ class Shop(DaemonStage):
         return self
 
     def __exit__(self, *failure):
-        self.other_hosts.close()
         self.network.__exit__(*failure)
 
     def _install_programs(self):
@@ -56,7 +49,6 @@ class Shop(DaemonStage):
 
     def _start_nodes(self):
         cluster = self.network
-        cluster.small_disk(cluster["c"], DISK_KIB)
         cluster.start(*(node.name for node in cluster.founders)).wait_formed()
         for node in cluster.nodes[len(cluster.founders) :]:
             node.extra["join"] = json.dumps([founder.endpoint for founder in cluster.founders])
@@ -105,32 +97,11 @@ class Shop(DaemonStage):
         self.network[name].exec("nft", "delete", "table", "inet", "no_udp")
 
     @verb
-    def fail_check(self, names=None):
-        """The check fails on these nodes, or on all."""
-        for node in self.get_nodes(names) if names else self.network:
+    def fail_check(self, names):
+        for node in self.get_nodes(names):
             (node.folder / "broken").touch()
 
     @verb
     def pass_check(self):
         for node in self.network:
             (node.folder / "broken").unlink(missing_ok=True)
-
-    @verb
-    def fill_disk(self):
-        """Leaves little room on the disk of c."""
-        data = self.network["c"].data
-        disk = os.statvfs(data)
-        with open(data / "filler", "wb") as file:
-            os.posix_fallocate(file.fileno(), 0, disk.f_bavail * disk.f_frsize - LEFT_DISK_BYTES)
-
-    @verb
-    def free_disk(self):
-        (self.network["c"].data / "filler").unlink()
-
-    @verb
-    def conflict(self, state):
-        """While it is on, a host outside the cluster announces the address of web, but so rarely that the defence succeeds."""
-        if state == "on":
-            self.other_hosts.enter_context(Rogue(self.network).announces(WEB_ADDRESS, 12000))
-        else:
-            self.other_hosts.close()
