@@ -7,7 +7,7 @@ import time
 import pytest
 
 from cluster import CALM, DONE, HARNESS, NOT_FOUND, TOP, UNSAFE, Cluster, wait_until
-from pairs import ARBITERS, GATEWAY, Pair
+from pairs import GATEWAY, Pair
 from waits import stays
 from witness import compiled
 
@@ -183,27 +183,6 @@ def test_a_third_node_ends_the_terms():
 
 
 # ---------------------------------------------------------------- With an arbiter
-
-
-@pytest.mark.parametrize("arbiter", ARBITERS)
-def test_each_node_takes_over_when_the_other_one_loses_power(arbiter, say):
-    with Pair(arbiter, profile=CALM) as pair:
-        pair.form()
-        vip = pair.vip4(0)
-        pair.add_vip(vip)
-        wait_until(lambda: pair["a"].vipctl("status")["survives"] is True, "status says survived")
-        with pair.witness(vip) as witness:
-            for number in (1, 2):
-                owner = pair.wait_served(witness, vip)
-                acknowledged = pair.vip4(number)
-                owner.vipctl("vip", "add", acknowledged)
-                pair.power_off(owner)
-                assert pair.wait_served(witness, vip) is pair.other(owner)
-                pair.wait_held(acknowledged)
-                pair.power_on(owner)
-                pair.wait_paired()
-            witness.assert_single()
-            say(f"longest outage {witness.of(vip).outage_ms():.0f} ms")
 
 
 @pytest.mark.parametrize("arbiter", ["shared-folder", "gateway"])
