@@ -101,6 +101,7 @@ def wait_new_owner(fabric, name, before):
     return wait_until(get_new_owner, f"{name} has moved")
 
 
+@pytest.mark.in_ci("fd99::50-six")
 @pytest.mark.parametrize("address,name", [(VIP, "web"), (VIP6, "six")])
 def test_route_follows_the_vip_after_drain_and_bird_failure(fabric, address, name, say):
     any_node = fabric.any()
@@ -173,6 +174,7 @@ def place_vip_unpinned(fabric, name, node):
     wait_until(lambda: fabric.vip(name)["reached"], f"the router answers {name}")
 
 
+@pytest.mark.in_ci("10.9.0.50-web-10.77.0.2")
 @pytest.mark.parametrize("address,name,node", [(VIP, "web", "10.77.0.2"), (VIP6, "six", "fd77::2")])
 def test_vip_leaves_a_node_whose_route_the_router_rejects(fabric, address, name, node):
     """The router's import filter rejects the node's route. BGP does not report that, and the session
@@ -205,6 +207,7 @@ def test_route_that_the_router_rejects_is_reported(fabric):
     fabric["a"].vipctl("vip", "set", "web", "--nodes", "all")
 
 
+@pytest.mark.release
 def test_router_that_ignores_pings_leaves_reachability_unknown(fabric):
     place_vip_unpinned(fabric, "web", "a")
     run("ip", "netns", "exec", fabric.client, "sysctl", "-qw", "net.ipv4.icmp_echo_ignore_all=1")
@@ -260,6 +263,7 @@ def test_bgp_vip_in_the_subnet_of_another_node_is_reported(fabric):
         fabric["b"].exec("ip", "addr", "del", "10.9.0.2/24", "dev", "eth0")
 
 
+@pytest.mark.release
 def test_vips_stay_where_they_are_while_the_only_router_reboots(fabric):
     """A move would gain nothing, and the first node to reconnect would get all VIPs."""
     place_vip_unpinned(fabric, "web", "a")

@@ -130,6 +130,7 @@ def test_router_gets_more_routes_than_other_objects_may_number(network):
     assert len(network["a"].exec("ip", "rule").stdout.splitlines()) == 4
 
 
+@pytest.mark.release
 def test_node_in_repair_does_not_use_up_the_shorter_path(network):
     network["c"].terminate()
     network.wait_fenced(network["c"], network["a"])
@@ -164,6 +165,7 @@ def test_vip_stays_while_the_default_route_is_gone_for_a_moment(network):
     assert [row["since_ms"] for row in network.get_sessions("a")] == [row["since_ms"] for row in sessions]
 
 
+@pytest.mark.release
 def test_restart_from_a_snapshot_keeps_the_vips_of_a_node_with_named_routers(network):
     add_vip_on(network, VIP, "web", "c")
     leader, c = network.leader(), network["c"]
@@ -218,6 +220,7 @@ def test_file_that_bird_rejects_is_reported_until_it_is_corrected(network):
     network.any().vipctl("settings", "set", "bgp.communities=none")
 
 
+@pytest.mark.release
 def test_write_of_birds_file_that_hangs_delays_no_vip_and_is_repeated_after_its_failure(network):
     a = network["a"]
     config, fifo = a.data / "bgp" / "bird.conf", a.data / "bgp" / "bird.conf.new"
@@ -268,6 +271,7 @@ def test_search_for_the_bfd_port_does_not_read_all_udp_sockets(network):
     wait_until(lambda: "protocol bfd" not in (a.data / "bgp" / "bird.conf").read_text(), "the file changes no more")
 
 
+@pytest.mark.release
 def test_routes_that_bird_does_not_announce_are_reported(network):
     add_vip_on(network, VIP, "web", "a")
     network.any().vipctl("vip", "set", "web", "--nodes", "a")
@@ -287,6 +291,7 @@ def test_routes_that_bird_does_not_announce_are_reported(network):
         run(*birdc, "enable", "vips4")
 
 
+@pytest.mark.release
 def test_bfd_that_the_router_does_not_answer_is_reported(network):
     network.any().vipctl("settings", "set", "bgp.bfd=on")
     try:
@@ -329,6 +334,7 @@ def test_bfd_port_of_the_hosts_own_daemon_is_left_alone(network):
         host_bird.wait()
 
 
+@pytest.mark.release
 def test_change_of_the_hold_time_warns_and_moves_no_vip(network):
     add_vip_on(network, VIP, "web", "a")
     moved = network.vip("web")["moved"]
@@ -340,6 +346,7 @@ def test_change_of_the_hold_time_warns_and_moves_no_vip(network):
     assert network["b"].vipctl_raw("settings", "set", "bgp.hold=57s").stderr == ""
 
 
+@pytest.mark.release
 def test_sessions_end_when_the_as_number_is_removed(network):
     network.any().vipctl("settings", "set", "bgp.as=0")
     wait_until(lambda: "Established" not in network.ask_router("show", "protocols"), "the router has no session")

@@ -42,6 +42,7 @@ def rename_interface(node, name):
     ip_batch([f"link property add dev {name} altname eth0"], node.netns)
 
 
+@pytest.mark.in_ci("frr")
 @pytest.mark.parametrize("kind", ["frr", "bird"])
 def test_router_lines_work_for_both_families_with_a_password_and_prefixes(kind):
     with SilentNetwork(2, profile=CALM) as network:
@@ -62,6 +63,7 @@ def test_router_lines_work_for_both_families_with_a_password_and_prefixes(kind):
         assert {row["router_as"] for row in network.get_sessions()} == {ROUTER_AS}
 
 
+@pytest.mark.in_ci("bird")
 @pytest.mark.parametrize("kind", ["frr", "bird"])
 def test_internal_session_prefers_the_newer_owner(kind):
     with SilentNetwork(3, profile=CALM) as network:
@@ -78,6 +80,7 @@ def test_internal_session_prefers_the_newer_owner(kind):
         assert sorted(re.findall(r"local_?pref:? (\d+)", shown)) == ["100", "110"]
 
 
+@pytest.mark.in_ci("bird")
 @pytest.mark.parametrize("kind", ["frr", "bird"])
 def test_multihop_session_uses_its_source_address(kind):
     with SilentNetwork(1, profile=CALM) as network:
@@ -94,6 +97,7 @@ def test_multihop_session_uses_its_source_address(kind):
         assert "the router is in no local subnet" in network.get_sessions()[1]["why"]
 
 
+@pytest.mark.in_ci("bird-None")
 @pytest.mark.parametrize("kind,neighbors", [("frr", "{neighbors: ['fe80::1%bond0.100']}"), ("bird", None)])
 def test_unnumbered_link_carries_both_families(kind, neighbors):
     """The interface's name needs quotes in BIRD's file."""
@@ -110,6 +114,7 @@ def test_unnumbered_link_carries_both_families(kind, neighbors):
         assert "via inet6 fe80::" in run("ip", "-n", network.client, "route", "show", VIP).stdout
 
 
+@pytest.mark.release
 def test_ipv6_gateway_without_a_session_is_no_problem_while_no_vip_needs_it():
     with SilentNetwork(1, profile=CALM) as network:
         a = network["a"]
@@ -139,6 +144,7 @@ def test_advice_names_the_password_and_ibgp_as_reasons_for_a_missing_session():
             )
 
 
+@pytest.mark.release
 def test_echo_false_prevents_the_false_alarm_of_a_router_that_ignores_vips():
     """The router forwards the VIPs' packets, but does not reply to them itself."""
     with Network(2, profile=CALM) as network:
@@ -161,6 +167,7 @@ def test_each_node_prints_the_lines_for_its_own_router():
         assert printed == [["10.77.0.250", "fd77::c"], ["10.77.0.199"]]
 
 
+@pytest.mark.release
 def test_bird_router_soon_accepts_a_node_whose_hold_timer_has_expired():
     with SilentNetwork(1, profile=CALM) as network:
         paste_router_lines(network.start_with_bgp(), "bird")
@@ -177,6 +184,7 @@ def test_bird_router_soon_accepts_a_node_whose_hold_timer_has_expired():
         eventually(lambda: "Established" in network.ask_router("show", "protocols"))
 
 
+@pytest.mark.release
 def test_last_sessions_of_a_dead_node_are_not_shown_as_current():
     with Network(3, profile=CALM) as network:
         network.start_with_bgp().wait_sessions_up(6)
@@ -190,6 +198,7 @@ def test_last_sessions_of_a_dead_node_are_not_shown_as_current():
         network.wait_sessions_up(6)
 
 
+@pytest.mark.release
 def test_node_without_a_quorum_knows_only_its_own_sessions():
     """The node of a pair keeps its VIP when the other one fails."""
     with Network(2, profile=CALM) as network:
@@ -212,6 +221,7 @@ def test_node_without_a_quorum_knows_only_its_own_sessions():
         eventually(lambda: "no BGP session" in network.vip("web", at=b).get("serving_why", ""))
 
 
+@pytest.mark.release
 def test_routed_vip_has_an_outage_while_no_node_has_a_session():
     with Network(3, profile=CALM) as network:
         network.start_with_bgp().wait_sessions_up(6)
@@ -234,6 +244,7 @@ def test_routed_vip_has_an_outage_while_no_node_has_a_session():
         eventually(lambda: "outage" in [event["kind"] for event in a.rows("history")])
 
 
+@pytest.mark.release
 def test_vip_stays_during_a_graceful_restart_of_its_router():
     """Node b has a session with another router all the time, so it could take the VIP."""
     with SilentNetwork(2, profile=CALM) as network:

@@ -285,11 +285,13 @@ def test_stalled_node_resets_its_connections_after_the_others_have_withdrawn_a_d
     eventually(fabric.list_next_hops, set())
 
 
+@pytest.mark.release
 def test_connections_of_a_stalled_node_are_reset_when_their_service_is_deleted(fabric):
     with expect_resets_after_stall(fabric) as (_, owner):
         owner.vipctl("service", "del", "echo", "--wait")
 
 
+@pytest.mark.in_ci("vip disable web-direct-10.77.0.201")
 @pytest.mark.parametrize("mode, backend", [("direct", "10.77.0.201"), ("nat", "10.77.0.203")])
 @pytest.mark.parametrize("command", ["vip disable web", "service del echo"])
 def test_connections_are_reset_although_the_router_keeps_its_routes(fabric, request, command, mode, backend):

@@ -55,6 +55,7 @@ def is_waiting_for_reply(client):
     return False
 
 
+@pytest.mark.in_ci("4")
 @pytest.mark.parametrize("seconds", [4, 2.5])
 def test_paused_leader_returns_no_stale_reads(fast_cluster, seconds):
     """The leader stays stopped until the other nodes have closed their connections to it. When it
@@ -79,6 +80,7 @@ def test_paused_leader_returns_no_stale_reads(fast_cluster, seconds):
     fast_cluster.wait_formed()
 
 
+@pytest.mark.release
 def test_isolated_node_does_not_report_a_new_vip_as_missing(fast_cluster):
     alone = next(node for node in fast_cluster if node is not fast_cluster.leader())
     fast_cluster.isolate(alone.name)
@@ -158,6 +160,7 @@ def write_large_document(folder, cluster, **numbers):
     return path
 
 
+@pytest.mark.release
 def test_retried_apply_returns_its_original_result(cluster, tmp_path):
     """A follower forwards the request to the leader, and then its incoming traffic is dropped. The change
     is applied, but the reply arrives only after many other changes."""

@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from cluster import CALM, ip_batch, wait_until
 from gateways import isolate_ports
 from pairs import Pair
@@ -19,6 +21,7 @@ def wait_for_redundancy(node, survives):
     wait_until(lambda: node.vipctl("status")["survives"] is survives, f"survives is {survives}", every=0.1)
 
 
+@pytest.mark.release
 def test_nodes_that_reach_only_the_gateway_lack_redundancy():
     with Pair("gateway", profile=CALM, separate=True) as pair:
         isolate_ports(pair, "on")
@@ -29,6 +32,7 @@ def test_nodes_that_reach_only_the_gateway_lack_redundancy():
         wait_for_redundancy(a, True)
 
 
+@pytest.mark.release
 def test_a_silent_gateway_costs_the_redundancy():
     silent = "10.77.0.249"
     with Pair("gateway", gateway=silent, profile=CALM) as pair:
@@ -67,6 +71,7 @@ def test_trials_repeat_the_claim_of_one_spare_lock():
         assert set(runs.read_text().split()) == {"0,0,"}
 
 
+@pytest.mark.release
 def test_a_program_that_knows_no_trials_is_not_tried():
     """Such a program may power the other node off."""
     with Pair(profile=CALM) as pair:

@@ -58,6 +58,7 @@ def run_concurrently(nodes, words):
     return told
 
 
+@pytest.mark.release
 def test_same_command_sent_to_every_node_is_applied_once(cluster, tmp_path):
     document = tmp_path / "cluster.yaml"
     document.write_text("vips:\n  web: {address: 10.77.1.1/16}\n  more: {address: 10.77.1.2/16}\n")
@@ -172,6 +173,7 @@ def test_moving_many_vips_is_one_log_entry(cluster):
     a.vipctl("vip", "del", *names)
 
 
+@pytest.mark.release
 def test_long_listing_is_complete_while_the_leader_changes(tmp_path):
     """Successive pages of one listing may come from different leaders. They may also come from a node
     that has no leader, which marks them as local."""

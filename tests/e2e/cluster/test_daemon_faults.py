@@ -108,6 +108,7 @@ BROKEN_FILES = [
 ]
 
 
+@pytest.mark.in_ci("misspelt-key")
 @pytest.mark.parametrize(("name", "change"), BROKEN_FILES)
 def test_a_restart_that_would_fail_hands_the_vip_and_the_vote_over(pair, name, change):
     owner, other = pair
@@ -129,6 +130,7 @@ def test_a_restart_with_a_harmless_change_keeps_the_vip(pair):
     assert count_log_messages(owner, "shutdown") == n_shutdowns
 
 
+@pytest.mark.release
 def test_the_other_node_takes_over_after_a_restart_that_fails_unexpectedly(pair):
     owner, other = pair
     owner.write(DROP_IN, "[Service]\nExecStartPre=/bin/false\nRestart=no\n")

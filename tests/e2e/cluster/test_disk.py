@@ -55,6 +55,7 @@ def test_a_leader_whose_disk_hangs_is_replaced(cluster, say):
         witness.assert_single()
 
 
+@pytest.mark.release
 def test_a_disk_that_hangs_costs_no_vip_its_only_place():
     """A VIP that nobody else may have stays, and so does what is with it."""
     with Cluster(3, profile=CALM) as made:
@@ -108,6 +109,7 @@ def test_a_pair_leaves_an_owner_whose_disk_hangs(arbiter, leads):
             witness.assert_single()
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("n_nodes", [3, pytest.param(2, marks=pytest.mark.release)])
 def test_status_names_the_way_out_if_the_quorum_needs_a_hanging_disk(n_nodes):
     """Of three nodes one is off. In the pair, the node does not resign, because only it can hold one of its VIPs."""
@@ -141,6 +143,7 @@ def test_status_names_the_way_out_if_the_quorum_needs_a_hanging_disk(n_nodes):
             witness.assert_single()
 
 
+@pytest.mark.release
 def test_status_does_not_advise_switching_off_the_only_host_whose_check_passes():
     with Cluster(2, profile=CALM) as made:
         a, b = made
@@ -162,6 +165,7 @@ def test_status_does_not_advise_switching_off_the_only_host_whose_check_passes()
         made.thaw(a.data)
 
 
+@pytest.mark.release
 def test_the_leadership_goes_to_a_node_once_its_disk_answers():
     """Raft gives a transfer up after its election timeout. Changes are made between two attempts."""
     with Cluster(3, profile=CALM) as made:
@@ -184,6 +188,7 @@ def test_the_leadership_goes_to_a_node_once_its_disk_answers():
         wait_until(lambda: made.leader() is heir, f"{heir.name} leads")
 
 
+@pytest.mark.release
 def test_a_program_that_a_disk_keeps_does_not_keep_the_daemon():
     """It cannot even be killed. The daemon ends all the same, for the next run to begin."""
     with Cluster(1) as made:
@@ -226,6 +231,7 @@ def test_a_node_restarts_on_a_full_disk():
         assert len(node.rows("vip", "list")) == 2
 
 
+@pytest.mark.release
 def test_a_node_on_a_full_btrfs_makes_changes_and_restarts():
     with Cluster(1, profile=CALM) as made:
         (node,) = made

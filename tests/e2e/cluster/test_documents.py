@@ -243,6 +243,7 @@ vips:
 """
 
 
+@pytest.mark.release
 def test_failback_of_its_own(cluster, document):
     """Of four VIPs that lost the node that they prefer, only that goes back whose failback says so; explain tells whose word it is."""
     node = cluster["b"]
@@ -503,6 +504,7 @@ def changes_beside(cluster, document, watches, first):
     return took, seen, [m for watch in watches[1:] for address in ("10.77.1.80", "fd77::80") for m in watch.seen(address)]
 
 
+@pytest.mark.release
 def test_an_unrelated_vip_sees_no_netlink_write(cluster, document, tmp_path):
     """Renewals aside, which come once a second whatever happens: forty changes of a neighbour in little more time than that add
     none, and nothing is ever removed. A lease that ends because the machine is busy spoils a measurement; it is repeated."""

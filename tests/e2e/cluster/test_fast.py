@@ -5,6 +5,7 @@ import pytest
 from cluster import Cluster, wait_until
 
 
+@pytest.mark.in_ci("over-ipv6")
 @pytest.mark.parametrize(
     "shape", [{}, {"over_ipv6": True}, {"separate": True}], ids=["ipv4", "over-ipv6", "separate-network"]
 )

@@ -43,6 +43,7 @@ def test_a_transfer_of_the_leadership_is_not_repeated():
             assert len(elections(cluster) - before) == 1
 
 
+@pytest.mark.release
 def test_a_change_refused_without_a_quorum_is_not_made(cluster):
     """A node that is cut off is asked for a VIP, and the network is back shortly before the time is up."""
     codes = []
@@ -80,6 +81,7 @@ def refused_from_the_old_table(cluster, cut, back):
         cluster.wait_formed()
 
 
+@pytest.mark.release
 def test_request_to_an_old_leader_that_was_cut_off(cluster):
     """It hears the others again a moment before it learns who leads."""
     refused_from_the_old_table(cluster, lambda leader: cluster.isolate(leader.name), lambda _: cluster.heal())
@@ -103,6 +105,7 @@ def test_request_to_an_old_leader_that_was_stopped():
         refused_from_the_old_table(cluster, cut, back)
 
 
+@pytest.mark.release
 @pytest.mark.short_lease
 def test_an_exiting_node_takes_no_vip():
     """Its disk is full, and it releases everything. Until its loop is done, which is put off here, its core goes on with a lease

@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 import gateways
 from cluster import CALM, ip_batch, run, wait_until
 from pairs import Pair
@@ -52,6 +54,7 @@ def test_a_second_network_does_not_prevent_a_failover():
             witness.assert_never_on_two()
 
 
+@pytest.mark.release
 def test_status_names_the_address_that_still_replies():
     with Pair("gateway", profile=CALM) as pair:
         a, b = pair.form()
@@ -60,6 +63,7 @@ def test_status_names_the_address_that_still_replies():
         wait_until(lambda: f"the address {a.ip6} of a still answers" in " ".join(b.vipctl_raw("status").stdout.split()), "b waits")
 
 
+@pytest.mark.release
 def test_vips_on_the_heartbeats_link_cost_the_redundancy_if_the_gateway_is_elsewhere():
     with Pair("gateway", profile=CALM, separate=True) as pair:
         for node in pair:

@@ -67,6 +67,7 @@ def test_after_release_runs_without_a_majority_and_for_a_deleted_vip(cluster):
         cluster.heal()
 
 
+@pytest.mark.release
 def test_an_orderly_stop_leaves_no_release_to_run_again(cluster):
     cluster.wait_formed()
     cluster["b"].vipctl("vip", "add", cluster.vip4(2), "--name", "stopped", "--nodes", "a", "--hook", TAKE_AND_RELEASE, "--wait")
@@ -77,6 +78,7 @@ def test_an_orderly_stop_leaves_no_release_to_run_again(cluster):
     assert events(cluster, "a", "stopped") == ["after-take", "after-release", "after-take"]
 
 
+@pytest.mark.release
 def test_a_release_hook_that_a_stop_cuts_short_runs_at_the_next_start(cluster):
     ready = cluster.notes / "ready"
     script(cluster, "stuck", f"#!/bin/sh\n[ -e {ready} ] || sleep 1000\nexec {cluster.scripts}/note\n")
@@ -88,6 +90,7 @@ def test_a_release_hook_that_a_stop_cuts_short_runs_at_the_next_start(cluster):
     wait_until(lambda: "after-release" in events(cluster, "a", "cut"), "the hook runs")
 
 
+@pytest.mark.release
 def test_before_release_may_take_longer_than_a_lease(cluster):
     go_on = cluster.notes / "go-on"
     script(cluster, "patient", f"#!/bin/sh\nuntil [ -e {go_on} ]; do sleep 0.1; done\nexec {cluster.scripts}/note\n")

@@ -113,6 +113,7 @@ def test_those_that_go_wrong_hold_up_nothing(clean, say):
         wait_until(lambda p=pid: not os.path.exists(f"/proc/{p}"), "what a hook left behind is gone")
 
 
+@pytest.mark.release
 def test_before_take_is_waited_for_beside_the_release(clean):
     """A hanging before-release and a hanging before-take hold up a planned move for their timeouts; neither node is fenced."""
     node = clean.any()
@@ -156,6 +157,7 @@ def test_a_hook_of_a_deleted_vip_delays_no_hook_of_a_new_one(clean):
     assert "done in" in clean["a"].vipctl_raw("vip", "show", "new").stdout.partition("before-take: note")[2]
 
 
+@pytest.mark.release
 def test_others_do_not_pay_for_a_slow_before_release(clean):
     """Neither VIP is down while the hook of one of them runs. The hook ends only when the test lets it."""
     running, may_end = clean.notes / "running", clean.notes / "may-end"

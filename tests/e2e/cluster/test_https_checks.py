@@ -158,6 +158,7 @@ def test_one_process_serves_all_runs_and_notices_a_new_ca_file(cluster):
         node.vipctl("check", "del", "api")
 
 
+@pytest.mark.in_ci("killed")
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "hung"])
 def test_faulty_https_process_is_replaced(cluster, fault):
     node = cluster["a"]

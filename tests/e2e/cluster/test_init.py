@@ -8,6 +8,7 @@ import re
 import stat
 import subprocess
 
+import pytest
 import yaml
 
 from cluster import CONFLICT, DONE, FAILED, PATIENCE_S, TIMED_OUT, USAGE, VIPCTL, VIPD, ip, run, wait_until
@@ -157,6 +158,7 @@ def format_read_only_mount(folder):
     return f"mount --bind {folder} {folder}; mount -o remount,bind,ro {folder}"
 
 
+@pytest.mark.release
 def test_unsuitable_host_is_reported_before_anything_changes(say):
     """The problem is reported before anything changes on the host or in the cluster. Once it is fixed, the same command works."""
     with Hosts(4) as hosts:

@@ -69,6 +69,7 @@ def blocked_tcp(cluster):
     cluster["c"].exec("nft", "delete", "table", "inet", "firewall")
 
 
+@pytest.mark.in_ci("blocked-tcp")
 @pytest.mark.parametrize("fault", [hanging_disk, blocked_tcp], ids=["hanging-disk", "blocked-tcp"])
 def test_a_vip_is_exclusive_only_when_every_member_has_applied_the_change(fault):
     with Cluster(3) as cluster:
@@ -114,6 +115,7 @@ def test_an_address_that_a_removed_node_takes_for_stateless_needs_force():
         assert not list_problems(a)
 
 
+@pytest.mark.release
 def test_a_removal_does_not_complete_a_change_that_the_node_has_missed():
     with Cluster(3) as cluster:
         a = cluster["a"]
@@ -139,6 +141,7 @@ def test_a_node_that_has_never_run_needs_no_force():
         assert not list_problems(a)
 
 
+@pytest.mark.release
 def test_a_node_that_has_learnt_of_its_removal_needs_no_force():
     with Cluster(3) as cluster:
         a = cluster["a"]

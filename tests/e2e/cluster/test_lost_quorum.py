@@ -46,6 +46,7 @@ def add_receiver(cluster, node, name):
     return read_messages
 
 
+@pytest.mark.release
 def test_one_of_three_nodes_boots_shows_its_state_and_takes_over():
     with Cluster(3, CALM) as cluster:
         a, b, c = cluster.start().wait_formed()
@@ -103,6 +104,7 @@ def test_the_survivor_with_the_newest_log_takes_over_and_the_last_voter_yields()
             witness.assert_never_on_two()
 
 
+@pytest.mark.release
 def test_a_takeover_by_hand_wins_against_an_arbiters():
     with Pair("gateway") as pair:
         a, b = pair.form()
@@ -126,6 +128,7 @@ def test_a_takeover_by_hand_wins_against_an_arbiters():
             witness.assert_never_on_two()
 
 
+@pytest.mark.release
 def test_a_node_that_boots_without_a_quorum_sends_a_critical_notification():
     with Pair(profile=CALM) as pair:
         a, b = pair.form()
@@ -140,6 +143,7 @@ def test_a_node_that_boots_without_a_quorum_sends_a_critical_notification():
         wait_until(lambda: [each["status"] for each in read_messages()] == ["firing", "resolved"], "b reports the end")
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("keeps_running", [False, pytest.param(True, marks=pytest.mark.release)])
 def test_a_node_that_missed_its_demotion_advises_a_takeover_and_notifies(keeps_running):
     with Cluster(3, CALM) as cluster:

@@ -141,6 +141,7 @@ def test_ctrl_c_pauses(scene, desk):
         assert run.code() == DONE, run.text
 
 
+@pytest.mark.release
 def test_ctrl_c_without_a_leader(scene, desk):
     """The pause is asked for as soon as there is one again: no other command is run."""
     node, *others = [scene.cluster.leader(), *(n for n in scene.cluster if n is not scene.cluster.leader())]
@@ -201,6 +202,7 @@ def test_unsafe_beginnings(scene):
     leader.vipctl("vip", "set", vip, "--nodes", "all")
 
 
+@pytest.mark.release
 def test_other_clusters():
     """Two nodes and a witness, which is maintained like the others; a node alone, which cannot be."""
     with Cluster(3, profile=CALM) as cluster:
@@ -320,6 +322,7 @@ def test_this_very_host(scene):
 # ---------------------------------------------------------------------------------------------------- on a terminal
 
 
+@pytest.mark.release
 def test_on_a_terminal(scene):
     """It asks, and draws a block over and over in 80 columns, in colour."""
     node = scene.cluster.leader()

@@ -84,6 +84,7 @@ def wait_for_cause(node, name, cause):
     wait_until(has_cause, f"the maintenance waits with the cause {cause}", every=0.1)
 
 
+@pytest.mark.in_ci("default")
 @pytest.mark.parametrize("options", [(), ("--every", "1h")], ids=["default", "hourly"])
 def test_command_that_breaks_haproxy_stops_at_the_first_node(site, proxies, desk, options):
     add_passing_check(site, "--http", "http://127.0.0.1/", *options)
@@ -108,6 +109,7 @@ def add_service_on_nodes(cluster):
                          "--wait")
 
 
+@pytest.mark.release
 def test_node_with_the_last_working_backend_counts_against_redundancy(site, proxies):
     add_service_on_nodes(site)
     node = site.any()
@@ -134,6 +136,7 @@ def test_node_with_the_last_working_backend_counts_against_redundancy(site, prox
     eventually(lambda: node.vipctl_raw("status").stdout, lambda text: "Redundancy: OK for the services that work" in text)
 
 
+@pytest.mark.release
 def test_backend_on_the_node_gets_no_clients_and_must_pass_again(site, proxies, desk):
     add_service_on_nodes(site)
     leader = site.leader()
@@ -156,11 +159,13 @@ def test_backend_on_the_node_gets_no_clients_and_must_pass_again(site, proxies, 
     leader.vipctl("maintenance", "run", "--nodes", leader.name, "--", "true", code=UNSAFE)
 
 
+@pytest.mark.release
 def test_hourly_check_does_not_delay_a_successful_maintenance(site, proxies):
     add_passing_check(site, "--http", "http://127.0.0.1/", "--every", "1h")
     assert site.any().vipctl("maintenance", "run", *SETTLE, "--", "true")["state"] == "done"
 
 
+@pytest.mark.release
 def test_restarted_nodes_with_an_hourly_check_can_take_a_vip(site, proxies):
     add_passing_check(site, "--http", "http://127.0.0.1/", "--every", "1h", "--rise", "1")
     owner = site.add_vip(f"{VIP}/16")
@@ -175,6 +180,7 @@ def test_restarted_nodes_with_an_hourly_check_can_take_a_vip(site, proxies):
     assert is_served(site, VIP)
 
 
+@pytest.mark.release
 def test_check_without_a_result_before_the_command_must_pass(site, proxies, desk):
     leader = site.leader()
     leader.vipctl("check", "add", "site", "--scope", "node", "--http", "http://127.0.0.1/", "--rise", "100")
@@ -187,6 +193,7 @@ def test_check_without_a_result_before_the_command_must_pass(site, proxies, desk
         leader.vipctl("maintenance", "abort")
 
 
+@pytest.mark.release
 def test_run_that_began_before_the_end_of_the_command_is_no_evidence(site, desk):
     """The check's program decides on its result at once, but does not exit while the file `hold` exists."""
     for node in site:
@@ -228,6 +235,7 @@ def test_reboot_option_needs_a_new_boot_id(site, desk):
     assert show(leader)["reboot"]
 
 
+@pytest.mark.release
 def test_reboot_option_forgives_only_a_lost_connection(site):
     leader = site.leader()
     name = site.any(but=[leader.name]).name

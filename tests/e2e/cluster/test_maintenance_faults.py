@@ -3,6 +3,8 @@
 import os
 import signal
 
+import pytest
+
 from cluster import CONFLICT, DONE, FAILED, UNSAFE, wait_until
 from desk import SETTLE, other, show, states, status_of, vipctl, wait_state
 from scene import back
@@ -47,6 +49,7 @@ def test_missing_or_slow_command_stops_the_maintenance(scene):
     assert show(node)["status"] == -signal.SIGTERM
 
 
+@pytest.mark.release
 def test_node_that_does_not_return_stops_the_maintenance(scene, desk):
     leader = scene.cluster.leader()
     with vipctl(leader, "maintenance", "run", *SETTLE, "--return-timeout", "4s", "--", desk.command) as run:
@@ -107,6 +110,7 @@ def test_maintenance_continues_when_the_foreground_vipctl_is_killed(scene, desk)
     assert set(states(row).values()) == {"done"}
 
 
+@pytest.mark.release
 def test_maintenance_pauses_when_its_runner_dies_during_a_command(scene, desk):
     """The runner, the process that executes the maintenance commands, gets SIGKILL, as when its host
     fails. The maintenance pauses once that is detected, and does not guess the command's outcome."""
@@ -169,6 +173,7 @@ def test_maintenance_survives_the_death_of_the_leader(scene, desk):
     assert sorted(desk.ran) == ["a", "b", "c"]
 
 
+@pytest.mark.release
 def test_maintenance_survives_the_death_of_the_node_under_maintenance(scene, desk):
     """vipctl runs on the node that dies, so vipctl's runner process must retry until the local daemon is
     back."""

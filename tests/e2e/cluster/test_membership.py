@@ -4,6 +4,8 @@ import json
 import shutil
 import subprocess
 
+import pytest
+
 import control
 from cluster import CALM, CONFLICT, NO_QUORUM, PATIENCE_S, UNSAFE, UNWANTED, USAGE, VIPD, Cluster, ip, wait_until
 from waits import after, stays
@@ -111,6 +113,7 @@ def test_the_replacement_of_a_dead_voter_costs_no_lease():
         assert [name for name in "abd" if "lease-lost" in cluster[name].log_text()] == []
 
 
+@pytest.mark.release
 def test_what_is_unsafe_is_refused_and_a_node_moves(say):
     with Cluster(3, profile=CALM) as cluster:
         cluster.start().wait_formed()
@@ -151,6 +154,7 @@ def test_what_is_unsafe_is_refused_and_a_node_moves(say):
         assert "was emptied or replaced" in c.log_text()
 
 
+@pytest.mark.release
 def test_a_node_that_cannot_join_says_why():
     """Not added yet, then added with a slip in its address. In the end it is asked to remove itself, and tells when that is done."""
     with Cluster(4, founders=3, profile=CALM) as cluster:
@@ -214,6 +218,7 @@ def test_founders_that_lost_their_disks_found_no_second_cluster():
             assert ("'join:' instead of 'peers:'" if is_refused_as_emptied else "--replace") in log
 
 
+@pytest.mark.release
 def test_an_old_copy_of_its_own_directory_is_refused():
     """Restored from a backup: the same identity, but without what the node has acknowledged since. It ends, and says why."""
     with Cluster(3, profile=CALM) as cluster:
@@ -300,6 +305,7 @@ def test_a_copy_with_the_same_address_holds_nothing():
             witness.assert_single()
 
 
+@pytest.mark.release
 def test_voters_of_different_age_elect_each_other(say):
     """After a start a founder's table is as old as its last snapshot: it knows nothing of a voter that was added later, and yet
     one of the two has to lead. (Simulator, seed 20 with members that change.)"""

@@ -17,8 +17,8 @@ from pairs import ARBITERS
 from seeds import RUN_SEED
 from stories import DaemonStage, split_story
 
-# (rounds, seed, nodes, profile), each in a process of its own, and for about as long
-SHORT_CAMPAIGNS = [(32, 25, 3, "auto"), (28, 26, 5, "fast")]
+# A campaign is (rounds, seed, nodes, profile), and runs in a process of its own.
+SHORT_CAMPAIGNS = {"three-nodes": (len(KINDS), 25, 3, "auto"), "five-nodes": (28, 26, 5, "fast")}
 LONG_CAMPAIGNS = [(54, RUN_SEED, 3, "auto"), (54, RUN_SEED + 2, 3, "default"), (46, RUN_SEED + 1, 5, "fast"), (46, RUN_SEED + 3, 5, "fast")]
 SEED = "25"
 PAIR_ROUNDS = 10
@@ -57,8 +57,10 @@ def check_campaigns(campaigns, say, *options):
 
 @pytest.mark.exclusive
 @pytest.mark.limit(TIMEOUT_S + 60)
-def test_every_kind_of_fault(say):
-    text = check_campaigns(SHORT_CAMPAIGNS, say, "--in-turn")
+@pytest.mark.in_ci("three-nodes")
+@pytest.mark.parametrize("name", SHORT_CAMPAIGNS)
+def test_every_kind_of_fault(name, say):
+    text = check_campaigns([SHORT_CAMPAIGNS[name]], say, "--in-turn")
     struck = set(re.findall(r"^([a-z-]+) +[1-9]\d* +\d", text, re.MULTILINE))
     assert struck == {kind for kind, fault in KINDS.items() if not fault.by_name and not fault.missing()}, text
     missing = [f"{kind}: {fault.missing()}" for kind, fault in KINDS.items() if fault.missing()]
@@ -73,6 +75,7 @@ def test_random_faults(say):
     check_campaigns(LONG_CAMPAIGNS, say)
 
 
+@pytest.mark.release
 @pytest.mark.skipif(find_cgroup2() is None, reason="no cgroup v2 controller is mounted")
 def test_a_daemon_is_frozen_without_cgroup_v1():
     hide_v1 = '[ ! -d /sys/fs/cgroup/freezer ] || mount -t tmpfs none /sys/fs/cgroup/freezer; exec "$0" "$@"'
@@ -81,6 +84,7 @@ def test_a_daemon_is_frozen_without_cgroup_v1():
     assert code == 0 and "round 1: freeze" in text, violation_first(text)
 
 
+@pytest.mark.in_ci("gateway")
 @pytest.mark.limit(TIMEOUT_S + 60)
 @pytest.mark.parametrize("arbiter", ["none", *ARBITERS])
 def test_a_pair_survives_random_faults(arbiter, say):
@@ -121,6 +125,7 @@ def test_a_fault_accepts_what_another_one_has_just_done():
         assert ground.mend() == [(node, -signal.SIGABRT)], "a later daemon must not hide the crash"
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("nodes", [pytest.param("3", marks=pytest.mark.release), "2"])
 def test_what_is_planted_is_found(nodes):
     code, text = nemesis("--selftest", "--seed", SEED, "--nodes", nodes)

@@ -3,6 +3,8 @@
 import shutil
 import time
 
+import pytest
+
 from cluster import DONE, wait_until
 from pairs import WAIT_S, Pair
 from waits import stays
@@ -64,6 +66,7 @@ def test_a_removed_only_voter_never_holds_a_vip_again():
         assert pair.wait_held(vip) == [a]
 
 
+@pytest.mark.release
 def test_the_only_voter_starts_alone_but_not_from_an_old_copy_of_its_disk():
     with Pair() as pair:
         a, b = pair.form()

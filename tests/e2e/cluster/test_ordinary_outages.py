@@ -114,20 +114,16 @@ CALM_ROWS = {
     "drained-with-third": ("gateway", f"{ADD_UNSTARTED}; vipctl drain b --wait; cut_power a; expect_only_voter b", UNDRAIN),
     "pairs-again-with-third": ("gateway", f"{ADD_UNSTARTED}; terminate b; expect_only_voter a; start b; expect_pair", AUTO),
 }
-# CI runs these rows with the default timing. The other ones are left to `tests/run --release`.
-PAIR_ROWS_IN_CI = {("owner-dies", arbiter) for arbiter in [*ARBITERS, "etcd"]}
-THREE_ROWS_IN_CI = {"owner-dies"}
 
 
 def list_pair_cases():
     for row, (story, *commands) in PAIR_ROWS.items():
         assert len(commands) == len(ARBITERS), f"the row {row} needs a story, and then the commands for each of {ARBITERS}"
         expected = dict(zip(ARBITERS, commands))
-        if (row, "etcd") in PAIR_ROWS_IN_CI:
+        if row == "owner-dies":
             expected["etcd"] = expected["shared-folder"]
         for arbiter in expected:
-            marks = [] if (row, arbiter) in PAIR_ROWS_IN_CI else [pytest.mark.release]
-            yield pytest.param(arbiter, Outage.check(story, "ab"), expected[arbiter], id=f"{row}-{arbiter}", marks=marks)
+            yield pytest.param(arbiter, Outage.check(story, "ab"), expected[arbiter], id=f"{row}-{arbiter}")
 
 
 def list_calm_cases():
@@ -139,8 +135,7 @@ def list_calm_cases():
 
 def list_three_cases():
     for row, (story, expected) in THREE_ROWS.items():
-        marks = [] if row in THREE_ROWS_IN_CI else [pytest.mark.release]
-        yield pytest.param(Outage.check(story, "abc"), expected, id=row, marks=marks)
+        yield pytest.param(Outage.check(story, "abc"), expected, id=row)
 
 
 def find_advice(node):
@@ -210,17 +205,20 @@ def play_in_pair(arbiter, profile, story, expected, say):
         play(stage, story, expected, say)
 
 
+@pytest.mark.in_ci("owner-dies-gateway", "owner-dies-etcd")
 @pytest.mark.short_lease
 @pytest.mark.parametrize(("arbiter", "story", "expected"), list(list_pair_cases()))
 def test_two_machines(arbiter, story, expected, say):
     play_in_pair(arbiter, None, story, expected, say)
 
 
+@pytest.mark.in_ci("other-dies-shared-folder", "survivor-pauses-none", "owner-sets-link-down-shared-folder")
 @pytest.mark.parametrize(("arbiter", "story", "expected"), list(list_calm_cases()))
 def test_two_calm_machines(arbiter, story, expected, say):
     play_in_pair(arbiter, CALM, story, expected, say)
 
 
+@pytest.mark.in_ci("owner-dies")
 @pytest.mark.short_lease
 @pytest.mark.parametrize(("story", "expected"), list(list_three_cases()))
 def test_three_machines(story, expected, say):

@@ -32,6 +32,7 @@ def serve_vip_on_a(gateway):
         yield pair, vip
 
 
+@pytest.mark.in_ci("ipv4")
 @each_family
 def test_requests_for_the_gateway_prevent_a_takeover(gateway):
     with serve_vip_on_a(gateway) as (pair, vip):
@@ -48,6 +49,7 @@ def test_requests_for_the_gateway_prevent_a_takeover(gateway):
         assert pair.wait_held(vip) == [b]
 
 
+@pytest.mark.in_ci("ipv6")
 @each_family
 def test_the_gateways_own_requests_extend_no_lease(gateway):
     with serve_vip_on_a(gateway) as (pair, vip):
@@ -65,6 +67,7 @@ def test_the_gateways_own_requests_extend_no_lease(gateway):
         stays(lambda: not a.has(vip))
 
 
+@pytest.mark.release
 def test_failover_behind_a_switch_that_limits_arp():
     with serve_vip_on_a(GATEWAY) as (pair, vip):
         a, b = pair

@@ -48,6 +48,7 @@ def assert_stays_answered(witness, vip, names, seconds=LEASES_S):
 # ---------------------------------------------------------------- Without an arbiter
 
 
+@pytest.mark.release
 def test_a_node_keeps_its_vips_while_the_other_one_is_down():
     with Pair(profile=CALM) as pair:
         survivor = pair.form().leader()
@@ -129,6 +130,7 @@ def test_takeover_is_refused_while_the_other_node_answers_in_any_way():
         assert refusal("a", "--force")[0] == DONE
 
 
+@pytest.mark.release
 def test_a_stall_during_a_takeover_is_no_sign_of_life_and_no_silence():
     def count_stalls():
         return b.log_text().count("the takeover request has stalled")
@@ -148,6 +150,7 @@ def test_a_stall_during_a_takeover_is_no_sign_of_life_and_no_silence():
         wait_until(lambda: count_stalls() >= 2, "the second request has stalled")
 
 
+@pytest.mark.release
 def test_a_restarted_node_waits_for_the_other_one_or_a_person():
     with Pair() as pair:
         a, b = pair.form()
@@ -185,6 +188,7 @@ def test_a_third_node_ends_the_terms():
 # ---------------------------------------------------------------- With an arbiter
 
 
+@pytest.mark.in_ci("gateway")
 @pytest.mark.parametrize("arbiter", ["shared-folder", "gateway"])
 def test_one_node_holds_the_vip_when_the_nodes_cannot_reach_each_other(arbiter):
     with Pair(arbiter, profile=CALM) as pair:
@@ -200,6 +204,7 @@ def test_one_node_holds_the_vip_when_the_nodes_cannot_reach_each_other(arbiter):
             witness.assert_single()
 
 
+@pytest.mark.release
 def test_a_restarted_node_goes_on_alone_only_if_its_table_is_current():
     with Pair("shared-folder", profile=CALM) as pair:
         a, b = pair.form()
@@ -241,6 +246,7 @@ def test_a_node_that_has_lost_the_gateway_waits_for_the_other_one():
             witness.assert_single()
 
 
+@pytest.mark.in_ci("missing")
 @pytest.mark.parametrize(
     ("program", "words"),
     [
@@ -266,6 +272,7 @@ def test_an_arbiter_without_an_answer_means_no(program, words):
         assert pair.wait_held(vip) == [b]
 
 
+@pytest.mark.release
 def test_the_leader_takes_over_when_a_failed_arbiter_returns():
     with Pair("shared-folder", profile=CALM) as pair:
         leader = pair.form().leader()
@@ -290,6 +297,7 @@ def take_over_without_arbiter(pair, *others):
     b.vipctl("takeover", "a", *others)
 
 
+@pytest.mark.release
 def test_a_persons_takeover_is_recorded_when_the_arbiter_returns():
     with Pair("shared-folder", profile=CALM) as pair:
         a, b = pair.form()
@@ -305,6 +313,7 @@ def test_a_persons_takeover_is_recorded_when_the_arbiter_returns():
         wait_for_status(a, "the arbiter shared-folder refuses the takeover")
 
 
+@pytest.mark.release
 def test_a_takeover_that_names_a_third_node_is_recorded_too():
     with Pair("shared-folder", profile=CALM) as pair:
         a, b = pair.form()
@@ -315,6 +324,7 @@ def test_a_takeover_that_names_a_third_node_is_recorded_too():
         wait_until(lambda: not owes_claim(b), "doctor reports no owed claim", every=0.1)
 
 
+@pytest.mark.release
 def test_doctor_reports_an_owed_claim_until_the_other_node_is_back():
     with Pair("shared-folder", profile=CALM) as pair:
         a, b = pair.form()

@@ -306,6 +306,7 @@ def test_a_second_daemon_in_the_same_network_namespace(watched, tmp_path, fence)
 # -- disks --
 
 
+@pytest.mark.release
 def test_a_full_disk_takes_the_node_out(say):
     """The node whose disk is full releases what it holds; with room again, and restarted, it is a member again."""
     with Cluster(3) as cluster:
@@ -347,6 +348,7 @@ def test_a_full_disk_takes_the_node_out(say):
             witness.assert_single()
 
 
+@pytest.mark.release
 def test_disks_that_are_full_everywhere():
     """The same program fills them all. What the nodes write has its place already, also after a restart."""
     with Cluster(3, profile=CALM) as cluster:

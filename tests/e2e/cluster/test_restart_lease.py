@@ -42,6 +42,7 @@ def test_vip_replies_under_the_earlier_lease_until_the_new_daemon_has_its_own():
         assert client_can_ping(cluster, address)
 
 
+@pytest.mark.in_ci("kernel")
 @pytest.mark.parametrize("fence", ["kernel", "nftables"])
 def test_address_does_not_expire_before_a_long_lease(fence):
     with Cluster(1, profile="{interval: 100ms, suspect: 59s, promise: 60s, margin: 50ms, election: 60s}") as cluster:

@@ -115,6 +115,7 @@ def test_removed_nodes_with_a_snapshot_stop_at_the_first_refusal():
             witness.assert_never_on_two()
 
 
+@pytest.mark.release
 def test_nodes_that_joined_only_the_losing_side_stop():
     with Cluster(4, CALM, founders=2) as cluster:
         a, b, c, d = cluster
@@ -178,6 +179,7 @@ def test_a_former_only_voter_leaves_the_vip_until_the_other_node_is_gone():
             witness.assert_never_on_two()
 
 
+@pytest.mark.in_ci("vip4")
 @pytest.mark.parametrize("family", ["vip4", "vip6"])
 def test_an_only_voter_probes_the_addresses_that_it_adopts_after_their_lease(family):
     with Pair() as pair:
@@ -198,6 +200,7 @@ def test_an_only_voter_probes_the_addresses_that_it_adopts_after_their_lease(fam
             witness.assert_single()
 
 
+@pytest.mark.release
 def test_two_nodes_that_have_removed_each_other_have_one_holder():
     with Pair() as pair:
         a, b = pair.form()
@@ -216,6 +219,7 @@ def test_two_nodes_that_have_removed_each_other_have_one_holder():
             witness.assert_never_on_two()
 
 
+@pytest.mark.release
 def test_a_gateway_that_answers_for_every_address_is_no_rival():
     with Cluster(3, CALM) as cluster:
         a, b, _ = cluster.start().wait_formed()
@@ -250,6 +254,7 @@ def test_a_node_that_starts_yields_to_the_later_takeover_that_serves():
         eventually(lambda: [row["kind"] for row in b.rows("history")].count("changes-saved"), 1)
 
 
+@pytest.mark.release
 def test_of_two_takeovers_that_boot_together_the_later_change_wins():
     with Pair(separate=True) as pair:
         a, b = pair
@@ -269,6 +274,7 @@ def test_of_two_takeovers_that_boot_together_the_later_change_wins():
         assert list_addresses(a) == {vip, only_of_b}
 
 
+@pytest.mark.in_ci("change")
 @pytest.mark.parametrize("has_changes", [False, True], ids=["no-change", "change"])
 def test_a_takeover_returns_to_a_revived_cluster_and_wins_only_with_a_change(has_changes):
     with Cluster(3, CALM) as cluster:
@@ -296,6 +302,7 @@ def test_a_takeover_returns_to_a_revived_cluster_and_wins_only_with_a_change(has
             witness.assert_never_on_two()
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("has_slow_port", [False, True], ids=["all-boot", "slow-port"])
 def test_an_empty_takeover_yields_to_a_change_that_followed_it(has_slow_port):
     with Cluster(3, CALM) as cluster:
@@ -323,6 +330,7 @@ def test_an_empty_takeover_yields_to_a_change_that_followed_it(has_slow_port):
             cluster.wait_served(witness, vip)
 
 
+@pytest.mark.release
 def test_a_drain_counts_as_a_change_against_an_empty_takeover():
     with Cluster(3, CALM) as cluster:
         a, b, c = cluster.start().wait_formed()
@@ -341,6 +349,7 @@ def test_a_drain_counts_as_a_change_against_an_empty_takeover():
         assert a.vipctl("node", "show", "a")["status"] == "drained"
 
 
+@pytest.mark.release
 def test_a_follower_of_a_takeover_outlasts_the_change_that_was_given_up():
     """Node a does not serve while it is cut off from b. Its branch does, and must not lose a to the idle node c."""
     with Cluster(3, CALM) as cluster:
@@ -366,6 +375,7 @@ def test_a_follower_of_a_takeover_outlasts_the_change_that_was_given_up():
         assert all(node.running and list_addresses(node) == {vip} for node in cluster)
 
 
+@pytest.mark.release
 def test_a_second_holder_yields_to_a_branch_whose_nodes_are_all_new():
     with Cluster(3, CALM, founders=2) as cluster:
         a, b, c = cluster
@@ -390,6 +400,7 @@ def test_a_second_holder_yields_to_a_branch_whose_nodes_are_all_new():
         eventually(lambda: {row["name"] for row in c.rows("node", "list") if row["status"] == "up"}, {"a", "c"})
 
 
+@pytest.mark.release
 def test_of_two_takeovers_by_the_gateway_the_side_with_changes_wins():
     with Pair("gateway") as pair:
         a, b = pair.form()
@@ -416,6 +427,7 @@ def count_known_keys(node):
     return sum(any(keys[start : start + STORED_KEY_BYTES]) for start in range(0, len(keys), STORED_KEY_BYTES))
 
 
+@pytest.mark.release
 def test_a_node_without_a_snapshot_accepts_a_leader_that_joined_while_it_was_off():
     with Cluster(4, CALM, founders=1) as cluster:
         a, b, c, d = cluster
@@ -439,6 +451,7 @@ def test_a_node_without_a_snapshot_accepts_a_leader_that_joined_while_it_was_off
         cluster.wait_formed()
 
 
+@pytest.mark.release
 def test_two_nodes_that_joined_after_the_last_snapshot_find_each_other():
     """Each node first starts alone. Its table is then only the snapshot, which must not replace the members on its disk."""
     with Cluster(3, CALM, founders=1) as cluster:

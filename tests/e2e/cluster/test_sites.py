@@ -24,7 +24,7 @@ from sites.site import Site
 from sites.violations import RULES, Violation, read_known
 from nemesis_runs import TIMEOUT_S, begin, end, nemesis, violation_first
 
-# CI runs these seeds, each with its timing.
+# Each of these seeds has its own timing.
 FIXED_SEEDS = {
     427417: "wan",  # Two nodes and a witness: a unit is broken on the passive node, the active one is drained, and a firewall follows.
     357751: "auto",  # A pair: a node is replaced, a UPS shuts both down, only the first one boots, and its daemon pauses twice.
@@ -55,7 +55,7 @@ NEW_KEEPALIVED_SEEDS_N = 6
 KEEPALIVED_SEEDS = [78007, 78068]
 # Each has a pair in which the stateless VIP's server is killed, and is restarted. In 360, it is behind DNAT, and is once the only server.
 REFUSAL_SEEDS = [109, 360]
-# CI judges the pages of these stories. The first five have only failovers and planned work, and the others a slow unit or a power cut.
+# The pages of these stories are judged. The first five have only failovers and planned work, and the others a slow unit or a power cut.
 PAGING_SEEDS = [5008, 5009, 5018, 5024, 5036, 5007, 5055, 5022, 5025, 5038]
 HOST_PROGRAMS = ["systemd-nspawn", "nginx", "keepalived"]
 KNOWN = read_known()
@@ -80,6 +80,7 @@ def run_story(seed, say, *options):
     return text
 
 
+@pytest.mark.in_ci("357751")
 @needs_hosts
 @pytest.mark.parametrize("seed", [*FIXED_SEEDS, *(pytest.param(seed, marks=pytest.mark.release) for seed in OTHER_SEEDS)])
 def test_a_fixed_seed_shows_its_known_violations_and_no_new_one(seed, say):
@@ -89,6 +90,7 @@ def test_a_fixed_seed_shows_its_known_violations_and_no_new_one(seed, say):
     assert not missed or has_stalled, f"if {missed} is fixed, delete it from tests/known-violations.toml\n{text}"
 
 
+@pytest.mark.in_ci("5007")
 @needs_hosts
 @pytest.mark.skipif(not shutil.which("prometheus-alertmanager"), reason="packages are missing: tests/install all")
 @pytest.mark.parametrize("seed", PAGING_SEEDS)

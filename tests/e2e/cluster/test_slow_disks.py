@@ -33,6 +33,7 @@ def read_metric(node, name):
     return float(re.search(rf"^vipd_{name} (\S+)$", node.vipctl_raw("metrics").stdout, re.MULTILINE)[1])
 
 
+@pytest.mark.in_ci("2")
 @pytest.mark.parametrize("n_slow", [1, 2])
 @pytest.mark.short_lease
 def test_a_leader_is_elected_on_slow_disks(say, n_slow):
@@ -50,6 +51,7 @@ def test_a_leader_is_elected_on_slow_disks(say, n_slow):
         say(f"held again after {time.monotonic() - killed:.1f} s, with syncs of 1 s on {n_slow} of the survivors")
 
 
+@pytest.mark.release
 def test_a_bare_majority_starts_on_slow_disks():
     with Cluster(3, profile=SHORT) as cluster:
         disks = start_with_disks(cluster)
@@ -103,6 +105,7 @@ def test_storing_the_member_list_does_not_block_the_event_loop():
         assert [read_metric(node, "leases_lost_total") for node in cluster] == leases_lost
 
 
+@pytest.mark.release
 def test_idle_cluster_reports_slow_and_unwritable_disks():
     with Cluster(3, profile=CALM) as cluster:
         disks = start_with_disks(cluster)

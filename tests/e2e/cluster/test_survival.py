@@ -66,6 +66,7 @@ def test_voter_behind_a_firewall_does_not_count_towards_survival():
         wait_unsurvivable_losses(a, [])
 
 
+@pytest.mark.in_ci("udp")
 @pytest.mark.parametrize("protocol", ["udp", "tcp"])
 def test_two_followers_that_cannot_reach_each_other_need_the_leader(protocol):
     with Cluster(3, profile=CALM) as cluster:
@@ -129,6 +130,7 @@ def test_a_host_without_a_packet_fence_does_not_become_a_member():
         eventually(lambda: re.search(rf"the verifier of Linux \S+ rejects prog 'vipd_in': {VERIFIER_LINE}", cluster["a"].log_text()))
 
 
+@pytest.mark.release
 def test_a_node_that_cannot_forward_services_is_the_last_choice_as_owner():
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         a, b, c = cluster
@@ -154,6 +156,7 @@ def test_a_node_that_cannot_forward_services_is_the_last_choice_as_owner():
         cluster.wait_held("web", but=[other.name])
 
 
+@pytest.mark.release
 def test_a_service_on_an_owner_that_cannot_forward_it_is_reported_as_down():
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
         a, b, _ = cluster
@@ -175,6 +178,7 @@ def test_a_service_on_an_owner_that_cannot_forward_it_is_reported_as_down():
         wait_until(lambda: cluster.vip("web")["served"], "the outage has ended")
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("rejected", [FENCE, SERVICES])
 def test_a_maintenance_stops_at_the_first_node_whose_kernel_rejects_an_ebpf_program(rejected, tmp_path):
     with Cluster(3, profile=CALM) as cluster, Desk(tmp_path) as desk, contextlib.ExitStack() as stack:

@@ -51,6 +51,7 @@ def test_timing_change_moves_no_vip_and_fences_no_node(cluster, tmp_path):
     assert cluster.owner("web") == owner and cluster.list_fences() == []
 
 
+@pytest.mark.release
 def test_timing_change_waits_for_a_paused_owner(cluster):
     owner = cluster.owner("web")
     others = [node for node in cluster if node is not owner]

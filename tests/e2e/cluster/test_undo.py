@@ -117,6 +117,7 @@ def keep_clients_coming(cluster, pause_s=0.2, source=""):
         thread.join()
 
 
+@pytest.mark.release
 @pytest.mark.parametrize(("right", "wrong"), [
     ("allow: all", "allow: [192.0.2.0/24]"),
     pytest.param("ports: [80]", "ports: [88]", marks=pytest.mark.release),
@@ -138,6 +139,7 @@ def test_a_change_that_shuts_the_clients_out_is_undone(right, wrong):
         assert is_served(cluster)
 
 
+@pytest.mark.release
 def test_diff_expects_a_new_backend_to_get_its_share():
     with start_site(1) as cluster:
         (a,) = cluster

@@ -4,6 +4,8 @@ import contextlib
 import subprocess
 import time
 
+import pytest
+
 import control
 from backend_host import Host
 from cluster import CALM, CONFLICT, NOT_FOUND, UNSAFE, USAGE, Cluster, ip, run, wait_until
@@ -148,6 +150,7 @@ def test_service_can_be_added_checked_drained_exported_and_deleted(say):
         a.vipctl("vip", "del", "www", "--wait")
 
 
+@pytest.mark.release
 def test_direct_backend_without_the_vip_fails_its_check(say):
     """In mode direct the backend must have the VIP configured. A health check of the backend's own
     address would not notice a missing VIP, so the check is addressed to the VIP."""
@@ -230,6 +233,7 @@ with socket.create_server((sys.argv[1], 8443)) as server:
 """
 
 
+@pytest.mark.release
 def test_flapping_and_resetting_backends_are_handled(say):
     """One backend flaps, and another accepts connections only to reset them."""
     with Cluster(3, profile=CALM) as cluster, Pool(cluster, 201, 202, 203) as pool:

@@ -22,6 +22,7 @@ def read_first_lines(node):
     return [headline.partition(": ")[2], next_step]
 
 
+@pytest.mark.release
 def test_the_last_host_of_a_pair_says_nothing_about_exclusive_vips():
     with Pair() as pair:
         a, b = pair.form()

@@ -88,6 +88,7 @@ class Screen:
         return wait_until(lambda: text in re.sub(r"\x1b\[[0-9]+m", "", self.pictures()[-1] if self.pictures() else ""), text)
 
 
+@pytest.mark.release
 def test_watching_a_status(cluster):
     a = cluster["a"]
     a.vipctl("vip", "add", f"{ADDRESS}/16", "--name", "web", "--wait")
@@ -246,6 +247,7 @@ def test_history_has_both_a_long_node_name_and_the_user_behind_sudo(monkeypatch)
         assert (event["who"], event["sudo_user"]) == ("uid 0 on lb-prod-fra-2", "operator")
 
 
+@pytest.mark.release
 def test_since_says_when_events_are_left_out(cluster):
     def list_events(*options):
         return cluster["a"].vipctl_raw("events", "--since", "1h", *options)

@@ -32,6 +32,7 @@ def test_history_lists_only_attributes_that_really_changed(cluster):
     assert re.search(r"nodes, prefer .* pinned to a .* unpinned", read_text(a, "history", "--vip", "db"))
 
 
+@pytest.mark.release
 def test_status_names_the_vips_that_depend_on_one_node(cluster):
     a = cluster["a"]
     for name in ("web", "db"):
@@ -48,6 +49,7 @@ def test_check_show_includes_the_output_from_other_nodes(cluster):
                "it has b's output")
 
 
+@pytest.mark.release
 def test_aborted_maintenance_reports_the_failed_node(cluster):
     a = cluster["a"]
     assert a.vipctl_raw("maintenance", "run", "--yes", "--nodes", "b", "--", "false").returncode != 0

@@ -58,6 +58,7 @@ def test_a_refused_route_is_shown_until_the_kernel_accepts_it(cluster):
     ip("-n", owner.netns, "addr", "del", "203.0.113.9/32", "dev", "lo")
 
 
+@pytest.mark.release
 def test_correcting_the_route_withdraws_the_error(cluster):
     owner, asked = pick_follower(cluster), cluster.leader()
     asked.vipctl("vip", "add", cluster.vip4(0), "--name", "web", "--nodes", owner.name, "--wait")

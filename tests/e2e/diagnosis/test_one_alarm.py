@@ -70,6 +70,7 @@ def test_a_move_that_does_not_end_is_an_outage_for_every_reader():
             eventually(lambda: web.get("/healthz")[0], 200)
 
 
+@pytest.mark.release
 def test_a_page_overtakes_the_rate_limit():
     """The rate limit would delay the page by a minute. It must arrive before another receiver's repetition, which takes half of that."""
     with Cluster(1, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
@@ -86,6 +87,7 @@ def test_a_page_overtakes_the_rate_limit():
         assert "critical firing" in list_states(received, "/pager")
 
 
+@pytest.mark.release
 def test_a_pair_that_loses_its_gateway_warns():
     with Pair("gateway", SWITCHED_GATEWAY, profile=CALM) as pair:
         DaemonStage(pair).gateway("on")
@@ -135,6 +137,7 @@ def test_without_a_quorum_a_served_vip_is_a_warning_and_a_dead_application_pages
         eventually(lambda: list_quorum_states()[-1], "critical resolved")
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("owner", ["b", pytest.param("c", marks=pytest.mark.release)])
 def test_a_node_that_is_cut_off_from_the_other_nodes_pages_only_when_their_vips_fail(owner):
     """If c is the owner, the test needs a failover within the ten seconds after which c reports."""
@@ -157,6 +160,7 @@ def test_a_node_that_is_cut_off_from_the_other_nodes_pages_only_when_their_vips_
         eventually(list_quorum_states, ["warning firing", "critical firing"])
 
 
+@pytest.mark.release
 def test_a_node_that_loses_its_log_to_a_takeover_resolves_its_pages():
     with Pair("none", profile=CALM) as pair:
         a, b = pair.form()
@@ -185,6 +189,7 @@ def test_a_node_that_loses_its_log_to_a_takeover_resolves_its_pages():
             eventually(list_resolved_alerts, lambda fingerprints: page["alerts"][0]["fingerprint"] in fingerprints)
 
 
+@pytest.mark.release
 def test_a_vip_that_is_served_without_a_quorum_has_no_outage_in_the_history():
     with Cluster(3, CALM) as cluster:
         a, b, c = cluster.start().wait_formed()
@@ -201,6 +206,7 @@ def test_a_vip_that_is_served_without_a_quorum_has_no_outage_in_the_history():
         eventually(lambda: [(row["subject"], row["vips"]) for row in a.rows("history") if row["kind"] == "outage"], [("db", 1)])
 
 
+@pytest.mark.release
 def test_the_page_about_a_lost_quorum_names_the_vips_that_are_down():
     with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
         a, b, c = cluster
@@ -224,6 +230,7 @@ def test_the_page_about_a_lost_quorum_names_the_vips_that_are_down():
         eventually(list_pages, [(key, "db"), (key, "web, db")])
 
 
+@pytest.mark.release
 def test_a_node_that_learns_of_its_removal_resolves_its_page():
     with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
         a, _, c = cluster
@@ -268,6 +275,7 @@ def test_the_leader_resolves_the_page_of_a_node_that_has_died_since():
         eventually(lambda: list_states_of_page()[-1], "resolved")
 
 
+@pytest.mark.release
 def test_the_first_message_to_a_new_receiver_has_the_outages_that_last():
     with Cluster(1, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
         node = cluster["a"]

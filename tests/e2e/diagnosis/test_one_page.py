@@ -42,6 +42,7 @@ def test_a_vip_that_is_still_down_pages_before_the_lost_quorum_is_resolved(leade
         eventually(lambda: list_messages(received), [*expected, "resolved VipdVipDown"])
 
 
+@pytest.mark.release
 def test_a_tracked_interface_that_is_down_on_every_node_pages_once():
     with Cluster(3, CALM) as cluster, run_inbox(cluster.start().wait_formed()) as received:
         for node in cluster:
@@ -94,6 +95,7 @@ def test_a_node_that_boots_behind_a_firewall_does_not_page_while_the_others_serv
         assert list_messages(received) == []
 
 
+@pytest.mark.release
 def test_a_holder_whose_firewall_drops_everything_is_paged_although_it_answers_arp():
     with Pair(profile=CALM) as cluster, run_inbox(cluster.form()) as received:
         cluster.add_vip(cluster.vip4(0), "--name", "db", "--nodes", "a")
@@ -128,6 +130,7 @@ def test_a_node_that_is_cut_off_pages_only_for_the_stateless_vips_that_find_no_n
         stays(list_paged_vips, lost_vips, until=after(6))
 
 
+@pytest.mark.release
 def test_the_length_of_an_outage_before_a_takeover_is_an_upper_bound():
     with Cluster(3, CALM) as cluster:
         a = cluster.start().wait_formed()["a"]

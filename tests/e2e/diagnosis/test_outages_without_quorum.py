@@ -114,6 +114,7 @@ def test_the_history_has_a_fault_that_no_leader_has_seen():
         eventually(lambda: "not-serving" in [row["cause"] for row in a.rows("history") if row["kind"] == "outage"])
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("interface", ["eth0", "uplink"])
 def test_an_owner_without_a_quorum_does_not_serve_without_its_interfaces(interface):
     with run_site("exclusive") as (cluster, stage, _):
@@ -130,6 +131,7 @@ def test_an_owner_without_a_quorum_does_not_serve_without_its_interfaces(interfa
         eventually(lambda: re.match(f".*VIP db is down.*\nNext, run: ip link show {interface}", a.vipctl_raw("status").stdout))
 
 
+@pytest.mark.release
 def test_a_lone_owner_is_advised_to_repair_its_server():
     with run_site("exclusive") as (cluster, stage, server):
         a = cluster["a"]
@@ -140,6 +142,7 @@ def test_a_lone_owner_is_advised_to_repair_its_server():
 
 
 # A busy machine may start the third node too late, so CI leaves that case out.
+@pytest.mark.in_ci("yes-bc-True")
 @pytest.mark.parametrize(
     ("is_stateless", "booted", "at_most"),
     [("yes", "bc", True), ("no", "bc", None), pytest.param("yes", "abc", None, marks=pytest.mark.release)],
@@ -193,6 +196,7 @@ def test_each_outage_has_an_open_page(kind, story, pages):
         assert len({json.loads(row["body"])["id"] for row in received("http", "/pager")}) == len(pages)
 
 
+@pytest.mark.release
 def test_a_pause_of_the_last_node_does_not_revive_the_others():
     with Cluster(3, CALM) as cluster:
         a = cluster.start().wait_formed()["a"]
@@ -210,6 +214,7 @@ def test_a_pause_of_the_last_node_does_not_revive_the_others():
         stays(is_served, False, until=after(1))
 
 
+@pytest.mark.release
 def test_a_node_that_returns_and_takes_over_does_not_report_its_own_absence():
     with Pair(profile=CALM) as cluster:
         a, b = cluster.form()
@@ -229,6 +234,7 @@ def test_a_node_that_returns_and_takes_over_does_not_report_its_own_absence():
         stays(lambda: [row for row in a.rows("history") if row["kind"] == "outage" and row["from"] < lost_ms - 2000], [], until=after(6))
 
 
+@pytest.mark.release
 def test_a_restart_right_after_a_power_cut_does_not_hide_the_outage():
     with Cluster(1, CALM) as cluster:
         (a,) = cluster.start().wait_formed()

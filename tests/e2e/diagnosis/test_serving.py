@@ -15,6 +15,7 @@ FAULTS = {
 }
 
 
+@pytest.mark.in_ci("check")
 @pytest.mark.parametrize("fault", FAULTS)
 def test_dead_application_pages_and_counts_as_an_outage(fault):
     causes, remedy = FAULTS[fault]

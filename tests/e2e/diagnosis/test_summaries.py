@@ -1,8 +1,11 @@
 """Tests that the short texts of `history`, `plan` and `status` agree with what the cluster knows."""
 
+import pytest
+
 from cluster import CALM, Cluster, wait_until
 
 
+@pytest.mark.release
 def test_summaries_name_the_fault_and_claim_nothing_unknown():
     with Cluster(3, profile=CALM, separate=True) as cluster:
         cluster["a"].extra["fence"] = "nftables"  # Such a node cannot forward services.

@@ -72,6 +72,7 @@ def test_past_move_keeps_its_cause_when_the_configuration_changes(cluster):
     assert list_moves_for_faults() == [(cause, why)]
 
 
+@pytest.mark.release
 def test_every_why_and_because_has_a_cause():
     commands = [
         "status", "settings", "doctor", "vip list", "node list", "explain vip bound", "explain node a", "explain node c",

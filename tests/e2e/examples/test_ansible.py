@@ -153,6 +153,7 @@ def test_role_bootstraps_nothing_while_a_cluster_may_exist(tmp_path):
         wait_until(lambda: machines.client_reaches(VIP), "the VIP of the example's document replies")
 
 
+@pytest.mark.release
 @pytest.mark.limit(900)
 @pytest.mark.skipif(not shutil.which("dnf"), reason="dnf is not installed")
 def test_role_installs_an_rpm_with_dnf():

@@ -41,6 +41,7 @@ def make_path_with_engines(folder, podman):
     return f"{folder}:{os.environ['PATH']}"
 
 
+@pytest.mark.in_ci("works")
 @pytest.mark.parametrize("podman", ["works", "refuses"])
 def test_container_example_runs_with_and_without_an_engine(podman, image, tmp_path, say):
     path = make_path_with_engines(tmp_path / "bin", TOP / "tests/e2e/harness/podman" if podman == "works" else "/bin/false")
@@ -69,6 +70,7 @@ ONE_CGROUP = ["unshare", "--mount", "--propagation", "private", "sh", "-euc",
               'umount --lazy /sys/fs/cgroup; mount -t cgroup2 cgroup2 /sys/fs/cgroup; exec "$0" "$@"']  # fmt: skip
 
 
+@pytest.mark.release
 @pytest.mark.limit(1800)  # In a virtual machine without KVM, each call of podman takes ten seconds.
 def test_container_example_runs_with_real_podman(image, tmp_path, say):
     """If this machine's kernel cannot run podman's containers, run this test with tests/vm/e2e."""

@@ -166,6 +166,7 @@ virtual_server 10.1.0.50 80 {
 """
 
 
+@pytest.mark.release
 @pytest.mark.skipif(not shutil.which("keepalived"), reason="keepalived is not installed")
 def test_steps_of_the_switch_from_keepalived():
     page = get_section((TOP / "docs/recipes/from-keepalived.md").read_text(), "Switching over")

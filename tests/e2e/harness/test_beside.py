@@ -148,6 +148,7 @@ def test_who_is_to_be_alone_is(tmp_path):
     assert beside == {("test_any", "test_any")}
 
 
+@pytest.mark.release
 def test_two_heavy_tests_do_not_fit_into_two_slots(tmp_path):
     process = begin(tmp_path, HEAVY)
     text = process.communicate()[0]
@@ -180,6 +181,7 @@ def test_workers_share_no_process_and_no_home(tmp_path):
     assert process.returncode == 0 and "2 passed" in text.splitlines()[-1], text
 
 
+@pytest.mark.release
 def test_a_test_that_needs_another_one_fails_by_itself(tmp_path):
     assert [begin(tmp_path, DEPENDENT, *options).wait() for options in ([], ["--by-itself"])] == [0, 1]
 

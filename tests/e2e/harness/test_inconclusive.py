@@ -59,6 +59,7 @@ NOON = datetime.datetime(2026, 1, 1, 12).timestamp()
 LOG = "12:00:10.000 warn lease-lost: this node has lost its lease\n"
 
 
+@pytest.mark.release
 def test_only_a_lost_lease_is_excused(tmp_path):
     text = begin(tmp_path, STALLED, "-rf").communicate()[0]
     assert re.findall(r"^INCONCLUSIVE \S*::(\w+): node \w lost its lease", text, re.MULTILINE) == ["test_moved"], text

@@ -29,6 +29,7 @@ def empty_cloud(cloud):
     return cloud
 
 
+@pytest.mark.in_ci("hcloud")
 @pytest.mark.parametrize("program", ["hcloud", "aws-route"])
 def test_provider_routes_the_vip_to_its_owner(empty_cloud, program):
     """The provider must switch the route only after the previous owner has released the VIP."""
@@ -85,6 +86,7 @@ def install_failing_program(node):
     Cloud.install_program(node, "bad", "#!/bin/sh\necho no such luck\nexit 3\n")
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("make,why", [(None, "it cannot be executed"), (install_world_writable_program, "it cannot be executed"),
                                       (install_failing_program, "exit code 3")])
 def test_broken_attach_program_is_reported(empty_cloud, make, why):

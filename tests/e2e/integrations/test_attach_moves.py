@@ -50,6 +50,7 @@ def remove_dry_run(cloud, program):
         path.write_text(path.read_text().replace("dry-run", "unknown"))
 
 
+@pytest.mark.in_ci("hcloud-change0-True")
 @pytest.mark.parametrize(
     "program,change,has_dry_run",
     [("hcloud", ("vip", "move", "web", "--to", "b"), True), ("aws-route", ("drain", "a"), True), ("aws-route", ("drain", "a"), False)],
@@ -87,6 +88,7 @@ def test_move_to_a_node_whose_program_fails_is_given_up(cloud):
     assert cloud.at[VIP] == "b"
 
 
+@pytest.mark.release
 def test_drain_uses_the_node_whose_program_works(cloud):
     add_web_on_a(cloud)
     cloud.unserved = {"b"}
@@ -94,6 +96,7 @@ def test_drain_uses_the_node_whose_program_works(cloud):
     assert cloud.at[VIP] == "c" and cloud.wait_held("web")[0].name == "c"
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("has_dry_run", [True, False])
 def test_group_stays_together_when_no_node_can_take_it(cloud, has_dry_run):
     if not has_dry_run:
@@ -108,6 +111,7 @@ def test_group_stays_together_when_no_node_can_take_it(cloud, has_dry_run):
     assert (cloud.vip("mate")["moved"] == moved) == has_dry_run
 
 
+@pytest.mark.release
 def test_owner_that_fails_during_a_slow_dry_run_is_replaced_at_once(cloud):
     add_web_on_a(cloud)
     started = cloud.folder / "dry-run-has-started"
@@ -128,6 +132,7 @@ def test_vip_leaves_a_node_that_alone_cannot_use_the_api(cloud):
     assert cloud.at[VIP] == "b"
 
 
+@pytest.mark.release
 def test_maintenance_does_not_run_its_command_on_a_node_to_which_the_vip_has_returned(cloud):
     add_web_on_a(cloud)
     cloud.unserved = {"a", "b", "c"}
@@ -137,6 +142,7 @@ def test_maintenance_does_not_run_its_command_on_a_node_to_which_the_vip_has_ret
     assert not note.exists()
 
 
+@pytest.mark.release
 def test_owner_that_restarts_during_an_outage_of_the_api_holds_its_vip_again(cloud):
     add_web_on_a(cloud)
     cloud.unserved = {"a", "b", "c"}
@@ -145,6 +151,7 @@ def test_owner_that_restarts_during_an_outage_of_the_api_holds_its_vip_again(clo
     assert cloud.answers_ping()
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("program", ["hcloud", "aws-route"])
 def test_late_call_of_the_previous_owner_is_repaired_soon_and_reported(cloud, program):
     add_web_on_a(cloud, program)

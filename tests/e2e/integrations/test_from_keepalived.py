@@ -83,6 +83,7 @@ def over_and_back(cluster, witness, before, vip):
     return away_ms
 
 
+@pytest.mark.in_ci("untimed-/32")
 @pytest.mark.skipif(rival.PROGRAM is None, reason="keepalived is not installed")
 @pytest.mark.parametrize("length", ["/32", "/16"])
 @timed_in_release
@@ -117,6 +118,7 @@ INSTANCE = """vrrp_instance {name} {{
 """
 
 
+@pytest.mark.release
 @pytest.mark.skipif(rival.PROGRAM is None, reason="keepalived is not installed")
 def test_both_masters_over(say):
     """Each node is the master of some instances: an address with a label, and one of IPv6 in the same sync group. Both daemons end at

@@ -256,6 +256,7 @@ def test_common_recipe_fails_over_like_keepalived(say):
     compare_failover_with_keepalived({"a": first, "b": second}, vips, faults, say)
 
 
+@pytest.mark.release
 @pytest.mark.skipif(rival.PROGRAM is None, reason="keepalived is not installed")
 def test_backup_takes_over_without_the_script_that_only_the_master_tracks(say):
     """The service runs only on the master, because the backup starts it when it gets the address."""
@@ -304,6 +305,7 @@ def read_seeds_from_environment():
     return range(int(first), int(last or first) + 1) if first else [1]
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("seed", read_seeds_from_environment())
 def test_random_configuration_fails_over_like_keepalived(seed, say):
     compare_failover_with_keepalived(*generate_random_scenario(seed), say)

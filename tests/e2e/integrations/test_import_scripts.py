@@ -131,6 +131,7 @@ def test_check_named_after_its_server_does_not_find_itself(tmp_path, command, is
         server.wait()
 
 
+@pytest.mark.release
 @needs_keepalived
 def test_script_may_take_longer_than_its_interval():
     with Cluster(1, profile=CALM) as cluster:

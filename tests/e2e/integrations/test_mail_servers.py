@@ -13,6 +13,7 @@ from witness import spawn
 CLIENT = "10.77.0.250"
 
 
+@pytest.mark.in_ci("postfix")
 @pytest.mark.parametrize("kind", ["exim4", "postfix"])
 def test_real_mail_servers_accept_notifications(kind, tmp_path):
     """The mail has a non-ASCII subject, and twenty long names that would make a line of 1,100 bytes. The
@@ -39,6 +40,7 @@ def test_real_mail_servers_accept_notifications(kind, tmp_path):
         assert node.vipctl("notify", "show", "ops")["lost"] == 0
 
 
+@pytest.mark.release
 @pytest.mark.skipif(not shutil.which("prometheus-alertmanager"), reason="no Alertmanager here: tests/install monitoring")
 def test_alertmanager_resolves_alerts_despite_clock_skew():
     """Alertmanager's clock lags behind the nodes' clocks. If the end time of a resolved alert lay in

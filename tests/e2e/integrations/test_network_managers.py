@@ -49,6 +49,7 @@ def wait_vips_answer(cluster):
         wait_until(lambda: run(*ping, check=False).returncode == 0, f"{vip} answers")
 
 
+@pytest.mark.in_ci("networkd-static", "NetworkManager-dhcp")
 @pytest.mark.limit(300 + 10 * RECONFIGURATIONS)
 @pytest.mark.parametrize("manager, method", [("networkd", "static"), ("netplan", "dhcp"), ("NetworkManager", "dhcp"), ("ifupdown", "dhcp")])
 def test_owner_keeps_its_addresses_and_routes(manager, method):

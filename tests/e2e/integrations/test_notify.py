@@ -75,6 +75,7 @@ def test_notify_test_succeeds_after_the_receiver_is_repaired(cluster):
     assert node.vipctl_raw("notify", "del", "mended").returncode == DONE
 
 
+@pytest.mark.release
 def test_hanging_webhook_blocks_nothing_and_deferred_mail_is_retried(cluster):
     """A webhook that never responds delays no other receiver. A deferred mail is sent again only to the recipients that have not
     received it."""
@@ -124,6 +125,7 @@ def test_next_leader_repeats_an_interrupted_delivery_with_the_same_id(cluster):
     wait_until(lambda: other.vipctl("notify", "show", "once")["sent"] >= 1, "it is told")
 
 
+@pytest.mark.release
 def test_next_leader_sends_a_notification_that_was_still_pending(cluster):
     """The leader dies between an event and its notification. The next leader must send the notification exactly once."""
     node = cluster["a"]
@@ -144,6 +146,7 @@ def test_next_leader_sends_a_notification_that_was_still_pending(cluster):
     leader.exec("nft", "delete", "table", "inet", "mute")
 
 
+@pytest.mark.release
 def test_next_leader_does_not_wait_for_a_former_one_that_is_not_delivering(cluster):
     """A former leader gets time to report a delivery. This one has begun the message, but has no attempt in progress.
     The attempts for another receiver measure the next leader's time: it makes three of them while it waits for a former leader."""

@@ -2,10 +2,13 @@
 
 import json
 
+import pytest
+
 from cluster import CALM, Cluster, wait_until
 from receivers import WEB, run_inbox
 
 
+@pytest.mark.release
 def test_alert_of_a_dead_node_is_repeated_with_the_same_labels():
     with Cluster(3, profile=CALM) as cluster:
         cluster.start().wait_formed()

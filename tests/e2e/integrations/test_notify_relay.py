@@ -32,6 +32,7 @@ def wait_sent(cluster, name):
     wait_until(lambda: cluster["a"].vipctl("notify", "show", name)["sent"], f"{name} has got a message", every=0.3)
 
 
+@pytest.mark.release
 def test_notify_test_shows_that_the_leader_cannot_deliver(cluster):
     cluster["a"].vipctl("notify", "add", "tried", "--webhook", f"{WEB}/tried", "--vip", "other-*", "--force")
     assert cluster["a"].vipctl_raw("notify", "test", "tried").returncode == FAILED

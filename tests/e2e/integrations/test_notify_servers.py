@@ -148,6 +148,7 @@ def test_http_responses_are_classified_as_success_temporary_or_permanent(answer,
     assert done.returncode == status and (status == DELIVERED or done.stdout), done
 
 
+@pytest.mark.release
 def test_a_server_that_refuses_or_ignores_connections_is_unreachable():
     with socket.socket() as server:
         server.bind(("127.0.0.1", 0))
@@ -159,6 +160,7 @@ def test_a_server_that_refuses_or_ignores_connections_is_unreachable():
     assert done.returncode == UNREACHABLE, done
 
 
+@pytest.mark.release
 def test_delivery_to_a_hanging_server_times_out():
     """Each delivery must time out, even if the server sends an occasional byte."""
     over = threading.Event()

@@ -241,6 +241,7 @@ def test_page_is_usable_by_keyboard_and_updates_live(cluster, web, chrome):
     assert_no_browser_errors(chrome)
 
 
+@pytest.mark.release
 @needs_browser
 def test_page_recovers_after_its_daemon_is_killed(cluster, web, chrome):
     open_page(chrome, web.url)
@@ -280,6 +281,7 @@ def test_page_keeps_updating_when_the_leader_dies(cluster, web, chrome):
     assert chrome.execute_script("return window.kept")  # The variable still exists, so the page was not reloaded.
 
 
+@pytest.mark.release
 @needs_browser
 def test_page_reconnects_after_the_web_server_restarts(cluster, chrome):
     """vipd-web is restarted as during an upgrade, and the open page continues without a reload."""
@@ -294,6 +296,7 @@ def test_page_reconnects_after_the_web_server_restarts(cluster, chrome):
         assert chrome.execute_script("return window.kept")
 
 
+@pytest.mark.release
 @needs_browser
 def test_open_tabs_load_the_new_page_after_an_upgrade(chrome):
     server = scenes.Server(VIPCTL, scenes.make_healthy_scene())
@@ -404,6 +407,7 @@ def test_page_shows_events_of_an_hour_a_day_or_a_week(chrome):
         assert_no_browser_errors(chrome)
 
 
+@pytest.mark.release
 @needs_browser
 def test_page_passes_accessibility_checks(chrome):
     """The accessibility checker axe finds nothing, with and without an open dialog, and nothing is wider than the window."""

@@ -108,6 +108,7 @@ def test_dialog_lists_an_outage_that_the_vip_has_shared(cluster, web, chrome):
     assert outage["text"] not in wait_element_shows(chrome, "#detail", "History")
 
 
+@pytest.mark.release
 def test_dialog_omits_the_outage_of_another_vip(chrome):
     with Cluster(3, profile=CALM) as cluster, scenes.Web(VIPCTL, cluster["a"].control) as web:
         a = cluster.start().wait_formed()["a"]
@@ -124,6 +125,7 @@ def test_dialog_omits_the_outage_of_another_vip(chrome):
             assert (outage["text"] in wait_element_shows(chrome, "#detail", "History")) == is_listed
 
 
+@pytest.mark.release
 def test_outages_are_counted_beyond_the_loaded_events(chrome):
     scene = scenes.Scene()
     scene.add_event(2, "outage", "shop", "VIP shop was down", **{"from": scene.now - 3 * scenes.HOUR, "until": scene.now - 2 * scenes.HOUR})
@@ -135,6 +137,7 @@ def test_outages_are_counted_beyond_the_loaded_events(chrome):
         wait_element_shows(chrome, "#health", "Outages, last day\n1")
 
 
+@pytest.mark.release
 def test_dialog_and_icon_are_stale_without_the_daemon_or_the_web_server(chrome):
     def expect_stale(cause):
         wait_element_shows(chrome, "#detail", cause, "the data shown is")
@@ -160,6 +163,7 @@ def test_dialog_and_icon_are_stale_without_the_daemon_or_the_web_server(chrome):
             expect_recovery("second")
 
 
+@pytest.mark.release
 @pytest.mark.skipif(shutil.which("nginx") is None, reason="nginx is missing: tests/install all")
 def test_page_works_behind_nginx_and_replaces_a_silent_stream(cluster, chrome, tmp_path):
     """The worker that carries the stream is frozen for good, and a new worker serves further connections."""
@@ -195,6 +199,7 @@ def test_section_with_selected_text_is_updated(cluster, web, chrome):
         cluster["a"].vipctl("vip", "move", "mail", "--to", "c", "--wait")
 
 
+@pytest.mark.release
 def test_node_without_a_quorum_knows_no_checks_and_backends(chrome):
     with Cluster(3, profile=CALM) as cluster, scenes.Web(VIPCTL, cluster["a"].control) as web:
         a = cluster.start().wait_formed()["a"]
@@ -238,6 +243,7 @@ def test_link_of_a_check_leads_to_the_check(cluster, web, chrome):
     assert_no_browser_errors(chrome)
 
 
+@pytest.mark.release
 def test_each_node_at_risk_has_its_own_reason(chrome):
     scene = scenes.Scene()
     scene.losses = [

@@ -63,6 +63,7 @@ def test_vips_get_the_subnet_prefix_length_if_the_host_has_no_address_there(clus
     assert "192.0.2.0/24" in ip("-n", node.netns, "route").stdout
 
 
+@pytest.mark.release
 def test_vip_prefix_length_follows_added_and_removed_host_addresses(cluster):
     node = cluster["a"]
     node.vipctl("vip", "add", "203.0.113.10/24", "--name", "wan", "--dev", "wan0", "--wait")

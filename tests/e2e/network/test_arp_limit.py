@@ -61,6 +61,7 @@ def test_a_client_learns_all_new_owners_without_a_refresh(frames_per_s, n_vips):
         wait_until(lambda: list_updated_vips() >= set(vips), "the client knows the new owner of all VIPs", every=0.5)
 
 
+@pytest.mark.release
 @pytest.mark.parametrize(("frames_per_s", "n_vips"), [(15, 80), MANY_VIPS])
 def test_healthy_vips_stay_on_their_node(frames_per_s, n_vips):
     with Cluster(3, profile=CALM, separate=True) as cluster:
@@ -132,6 +133,7 @@ def test_a_drain_moves_vips_no_faster_than_they_are_announced():
         assert max(counts) <= 3, counts
 
 
+@pytest.mark.release
 def test_a_node_without_a_quorum_does_not_ask_for_every_vip():
     """Its kernel creates a neighbour entry for each address that vipd probes."""
     with Cluster(3, profile=CALM, separate=True) as cluster:
@@ -149,6 +151,7 @@ def test_a_node_without_a_quorum_does_not_ask_for_every_vip():
         eventually(list_newly_asked_vips, lambda asked: len(asked) <= 2)  # The check of the interface asks for a sample.
 
 
+@pytest.mark.release
 def test_a_short_stall_does_not_make_the_nodes_depend_on_arp():
     """A switch whose limit is used up would drop the requests, and so cut the node off."""
     with Cluster(3, profile=CALM) as cluster:

@@ -76,6 +76,7 @@ def test_without_tcx_a_guest_interface_has_filters_only_outside_a_bridge():
         wait_until(lambda: attached.has_fence(node, "veth0"), "the packet fence is back")
 
 
+@pytest.mark.release
 @needs_tcx
 def test_traffic_shaper_gets_the_ingress_qdisc_and_the_fence_outlives_the_daemon():
     with serve_vip(start_unprivileged) as node:
@@ -141,6 +142,7 @@ def test_restart_that_would_outlast_the_lease_moves_the_vips_first(is_timed):
         assert node.cluster.wait_held("web") != [node]
 
 
+@pytest.mark.release
 @needs_tcx
 @pytest.mark.exclusive
 @pytest.mark.parametrize("n_pods", [40, pytest.param(500, marks=pytest.mark.release)])
@@ -183,6 +185,7 @@ def test_a_restart_waits_until_new_interfaces_have_the_fence():
         assert list_unfenced(pods) == []
 
 
+@pytest.mark.release
 @needs_tcx
 def test_restarts_remove_the_qdiscs_and_programs_of_earlier_daemons_and_of_nobody_else():
     with serve_vip(start_without_tcx) as node:

@@ -47,6 +47,7 @@ def displace_fence_and_wait_for_repair(node):
                "the fence is first again")
 
 
+@pytest.mark.in_ci("first-accepts", "while it hangs-redirects")
 @pytest.mark.parametrize("what", ["accepts", "redirects"])
 @pytest.mark.parametrize("when", ["before", "first", "while it hangs"])
 def test_hung_node_stays_fenced_despite_other_tcx_programs(cluster, what, when):
@@ -72,6 +73,7 @@ def test_hung_node_stays_fenced_despite_other_tcx_programs(cluster, what, when):
         witness.assert_single()
 
 
+@pytest.mark.in_ci("redirects")
 @pytest.mark.parametrize("what", ["accepts", "redirects"])
 def test_services_keep_working_with_third_party_tcx_programs(what):
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
@@ -102,6 +104,7 @@ def test_services_keep_working_with_third_party_tcx_programs(what):
         assert_connections_succeed()
 
 
+@pytest.mark.release
 def test_node_whose_fence_is_repeatedly_displaced_gets_no_vips(cluster):
     """A program that keeps attaching itself first would leave the packet fence effective only half of the time."""
     vip = cluster.vip4(0)

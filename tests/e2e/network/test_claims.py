@@ -35,6 +35,7 @@ def wait_conflict_events(cluster, name, *kinds):
     wait_until(lambda: [kind for kind, _ in others.kinds(cluster, name)] == list(kinds), f"the history has {kinds}")
 
 
+@pytest.mark.in_ci("vip4")
 @pytest.mark.parametrize("which", ["vip4", "vip6"])
 def test_conflicting_host_that_never_announces_is_detected(empty_cluster, which):
     """The conflicting host, such as a printer, has the address of a held VIP but never announces it."""
@@ -52,6 +53,7 @@ def test_conflicting_host_that_never_announces_is_detected(empty_cluster, which)
     wait_conflict_events(empty_cluster, "web", "defended", "yielded", "end")
 
 
+@pytest.mark.release
 def test_address_conflict_ends_only_when_the_other_host_is_gone(empty_cluster):
     """An address conflict must not count as ended just because the other host sends no announcements, or
     because the owner's daemon restarts."""
@@ -98,6 +100,7 @@ def filtering_cluster(empty_cluster):
     set_reprobe_delay(empty_cluster.client, KERNEL_REPROBE_DELAY_S)
 
 
+@pytest.mark.in_ci("vip4")
 @pytest.mark.parametrize("which", ["vip4", "vip6"])
 def test_clients_learn_the_new_owner_when_announcements_are_filtered(filtering_cluster, which):
     address = getattr(filtering_cluster, which)(62)
@@ -171,6 +174,7 @@ def test_adding_the_gateway_of_all_nodes_as_a_vip_needs_force():
         node.vipctl("vip", "add", "10.77.0.250/16", "--disabled", "--force")
 
 
+@pytest.mark.in_ci("add")
 @pytest.mark.parametrize("how", ["add", "apply"])
 def test_nodes_may_use_a_vip_as_their_gateway(how):
     """Only the witness and node b, which acts as a standby router, have the VIP as their default gateway."""
@@ -220,6 +224,7 @@ def test_disabling_the_probe_is_suggested_only_for_proxy_arp():
             node.vipctl("vip", "set", "gated", "--probe", "no", "--wait")
 
 
+@pytest.mark.release
 def test_virtual_mac_address_of_a_vrrp_router_is_a_conflict(empty_cluster):
     """A router on the link uses VRRP group 66. The VIP is not held with that group's MAC address, but can be given another one."""
     address = empty_cluster.vip4(65)
@@ -246,6 +251,7 @@ LIMIT = """table bridge slow {
 """
 
 
+@pytest.mark.release
 def test_announcement_rate_limit_gets_past_a_switch_that_limits_arp(empty_cluster):
     """The switch passes 50 ARP frames per second from a port. With an announcement rate below that, the client learns the new owner
     of all VIPs from the first announcements."""

@@ -11,6 +11,7 @@ from stories import cut_power
 from waits import eventually, stays
 
 
+@pytest.mark.in_ci("ipv4-tcp")
 @pytest.mark.parametrize(("vip", "kind"), [(VIP4, TCP), (VIP6, UDP)], ids=["ipv4-tcp", "ipv6-udp"])
 def test_a_stateless_vip_finds_the_node_whose_server_runs(vip, kind):
     with open_site(vip, kind) as site:
@@ -32,6 +33,7 @@ def test_a_stateless_vip_finds_the_node_whose_server_runs(vip, kind):
         eventually(site.get_problems, "")
 
 
+@pytest.mark.release
 def test_a_vip_returns_to_a_server_that_binds_to_it_only_when_it_arrives():
     with open_site(kind=UDP) as site:
         a, b, _ = site.cluster
@@ -45,6 +47,7 @@ def test_a_vip_returns_to_a_server_that_binds_to_it_only_when_it_arrives():
         wait_until(lambda: not site.ask() and a.has(VIP4), "the VIP returns", every=0.05)
 
 
+@pytest.mark.release
 def test_an_outage_includes_the_time_on_each_node_without_a_server():
     with open_site() as site:
         a = site.cluster["a"]
@@ -60,6 +63,7 @@ def test_an_outage_includes_the_time_on_each_node_without_a_server():
         assert lengths == pytest.approx([length_s], abs=TOLERANCE_S)
 
 
+@pytest.mark.release
 def test_a_server_may_start_after_the_vip_has_returned():
     with open_site() as site:
         a, b, _ = site.cluster
@@ -107,6 +111,7 @@ def test_refusals_beside_a_running_server_are_harmless():
         site.assert_harmless(site.ask)
 
 
+@pytest.mark.release
 def test_late_answers_to_an_outgoing_flow_are_harmless():
     with open_site(kind=UDP) as site, open_socket(site.cluster.client, VIP4, UDP) as upstream:
         upstream.bind(("", OTHER_PORT))
@@ -118,6 +123,7 @@ def test_late_answers_to_an_outgoing_flow_are_harmless():
         site.assert_harmless(site.ask)
 
 
+@pytest.mark.release
 def test_the_counts_are_shown_and_the_ports_go_with_the_vip():
     with open_site(stateless="no") as site:
         a, b, _ = site.cluster

@@ -58,6 +58,7 @@ def test_the_fixed_seeds_cover_the_features():
     assert any(plan.is_bridged for plan in plans)
 
 
+@pytest.mark.in_ci("25007")
 @pytest.mark.parametrize("seed", FIXED_SEEDS)
 def test_no_connection_fares_worse_in_a_fixed_site(seed, request):
     """A listening client retransmits nothing, so its fate can depend on the moment of a single reset. Only a release judges it."""

@@ -120,6 +120,7 @@ def proxies():
         yield opened
 
 
+@pytest.mark.in_ci("b")
 @pytest.mark.parametrize("leader", ["a", "b"])
 def test_the_first_refused_client_moves_the_vips_of_its_server(proxies, leader):
     a, b = proxies.cluster
@@ -138,6 +139,7 @@ def test_the_first_refused_client_moves_the_vips_of_its_server(proxies, leader):
     assert "the server on a stopped listening, as check server confirmed" in a.vipctl_raw("history", "-o", "json").stdout
 
 
+@pytest.mark.release
 def test_a_weighted_check_moves_the_vips_too_unless_it_was_failing_already(proxies):
     a, b = proxies.cluster
     a.vipctl("check", "set", "server", "--weight", "2")
@@ -154,6 +156,7 @@ def test_a_weighted_check_moves_the_vips_too_unless_it_was_failing_already(proxi
         eventually(lambda: proxies.connect(VIP4), SERVED)
 
 
+@pytest.mark.release
 def test_a_container_behind_a_port_forward_and_a_udp_server_move_the_vips_too(proxies):
     a, b = proxies.cluster
     for node in proxies.cluster:
@@ -212,6 +215,7 @@ def test_the_vips_return_at_once_if_the_next_server_has_stopped_unnoticed(proxie
     assert proxies.get_verdicts() == {"a": "passes", "b": "passes"}
 
 
+@pytest.mark.release
 def test_refusals_start_few_checks_and_pass_at_once_where_a_move_cannot_help(proxies):
     a, b = proxies.cluster
     a.vipctl("leader", "transfer", "a", "--wait")  # The node then has applied each change when its command returns.

@@ -62,6 +62,7 @@ def wait_node_a_and_its_link_up(cluster):
     wait_until(are_up, "the node and its interface are known to be up")
 
 
+@pytest.mark.in_ci("up0")
 @pytest.mark.parametrize("dev", ["eth0", "up0"])
 def test_failback_delay_starts_when_the_interface_is_up_again(cluster, dev):
     node = cluster["a"]
@@ -98,6 +99,7 @@ def block_switch_port_of_node_a(cluster):
         kernel.inside(cluster.bridge, lambda: run("nft", "delete table bridge dead"))
 
 
+@pytest.mark.release
 def test_vip_returns_only_after_the_switch_port_forwards(cluster):
     """The interface is up but receives nothing, as on a switch port that waits for spanning tree."""
     node = cluster["a"]
@@ -116,6 +118,7 @@ def test_vip_returns_only_after_the_switch_port_forwards(cluster):
     wait_until(lambda: cluster.owner(WEB) is node, "it is back")
 
 
+@pytest.mark.release
 def test_no_vip_moves_to_a_node_without_replies_from_its_subnet(cluster):
     """The interface has just come up, but its switch port does not forward. VIPs must go to other nodes
     as long as any other node is eligible."""
@@ -142,6 +145,7 @@ def test_no_vip_moves_to_a_node_without_replies_from_its_subnet(cluster):
     b.vipctl("vip", "del", "new", "--wait")
 
 
+@pytest.mark.in_ci("False")
 @pytest.mark.parametrize("tried", [False, True])
 def test_rebalance_waits_until_the_node_gets_a_reply_from_its_subnet(tried):
     with Cluster(3, CALM, separate=True) as own:
@@ -236,6 +240,7 @@ def test_node_with_a_flapping_link_is_held_down(cluster):
     assert WEB in list_findings(node, "vip-flapping")[0]["text"]
 
 
+@pytest.mark.release
 def test_node_with_a_dead_vip_network_does_not_count_as_redundancy(cluster):
     node = cluster["a"]
     cluster.any().vipctl("vip", "set", WEB, "--nodes", "a,b", "--wait")
@@ -295,6 +300,7 @@ def test_vip_leaves_a_switch_port_that_filters_it(cluster):
         node.vipctl("vip", "del", "barred", "--wait")
 
 
+@pytest.mark.release
 def test_vip_blocked_by_a_host_firewall_returns_to_its_previous_node(cluster):
     """The VIP was reachable on the other node, so it returns there as soon as it can."""
     node, other, vip = cluster["a"], cluster["b"], "10.77.1.4"

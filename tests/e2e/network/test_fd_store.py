@@ -64,6 +64,7 @@ def test_connections_of_a_service_outlive_restarts_and_a_crash():
             eventually(lambda: read_next_client_round(client)[0], N_CONNECTIONS)
 
 
+@pytest.mark.release
 @needs_tcx
 @pytest.mark.exclusive
 def test_restart_among_pods_keeps_the_vip_even_if_the_helper_has_died():
@@ -114,6 +115,7 @@ def test_no_helper_runs_where_it_is_useless(start):
         stays(lambda: "fdstore" not in list_processes(node) and "fdstore-failed" not in node.log_text())
 
 
+@pytest.mark.release
 @needs_tcx
 def test_single_node_without_the_helper_logs_that_its_restart_is_slow():
     with serve_vip(start_unprivileged) as node:

@@ -30,6 +30,7 @@ def assert_unheld(cluster, *names):
         stays(lambda: not any(node.has(row["address"]) for node in cluster))
 
 
+@pytest.mark.release
 def test_vip_stays_unheld_through_a_pause_a_drain_and_a_restart(cluster):
     document = cluster.folder / "cluster.yaml"
     document.write_text(f"vips: {{applied: {{address: {cluster.vip4(1)}}}}}\n")

@@ -68,6 +68,7 @@ def test_vips_leave_a_flapping_link_unless_all_links_flap(cluster):
     wait_for_client_to_reach_vips(cluster)
 
 
+@pytest.mark.release
 def test_a_link_that_stays_up_is_used_again(cluster):
     a, b, _ = cluster
     b.vipctl("vip", "set", EXCLUSIVE, "--prefer", "a=100", "--failback", "auto")

@@ -33,6 +33,7 @@ def checks(node):
     return {row["check"]: row["ok"] for row in control.ask(node.control, "doctor")["rows"]}
 
 
+@pytest.mark.in_ci("vip6")
 @pytest.mark.parametrize("which", ["vip4", "vip6"])
 def test_a_taken_address_is_not_taken(fresh, which):
     address = getattr(fresh, which)(40)
@@ -54,6 +55,7 @@ def test_a_taken_address_is_not_taken(fresh, which):
     assert fences(fresh) == []  # a VIP that is not taken is no reason to fence
 
 
+@pytest.mark.in_ci("vip4")
 @pytest.mark.parametrize("which", ["vip4", "vip6"])
 def test_two_hosts_ask_at_the_same_time(fresh, which):
     """Nobody has the address, and both are about to take it: the cluster gives way (RFC 5227 2.1.1), and asks again later."""
@@ -129,6 +131,7 @@ def test_an_announced_vip_is_yielded(fresh):
     assert fences(fresh) == []
 
 
+@pytest.mark.release
 def test_a_yielded_vip_comes_back(fresh):
     address = fresh.vip4(45)
     fresh.add_vip(address, "--name", "web", "--conflict", "yield")
@@ -138,6 +141,7 @@ def test_a_yielded_vip_comes_back(fresh):
     wait_until(lambda: kinds(fresh, "web") == [("yielded", MAC), ("end", MAC)], "the conflict is over")
 
 
+@pytest.mark.release
 def test_own_moves_are_no_conflicts(fresh):
     """Ten planned moves, a drain and a crash, with announcements of every owner on the link."""
     address = fresh.vip4(46)

@@ -24,6 +24,7 @@ def test_heartbeats_have_dscp_cs6_and_a_socket_priority():
         wait_for_marked_heartbeat(cluster["a"])
 
 
+@pytest.mark.in_ci("IPv4")
 @pytest.mark.parametrize("over_ipv6", [False, True], ids=["IPv4", "IPv6"])
 def test_a_node_behind_a_network_that_drops_dscp_cs6_is_up(over_ipv6):
     """Only the datagrams to c are dropped, so the other nodes receive nothing unusual."""

@@ -83,6 +83,7 @@ def test_vip_stays_off_a_container_bridge_in_its_subnet(cluster):
     assert get_move_indexes(cluster) == before
 
 
+@pytest.mark.release
 def test_vip_leaves_a_node_whose_container_bridge_shadows_neighbours(cluster):
     """The container bridge's subnet covers some real neighbours, so the owner's replies to them go to
     that bridge. The VIP must move to a node that can reply."""
@@ -95,6 +96,7 @@ def test_vip_leaves_a_node_whose_container_bridge_shadows_neighbours(cluster):
     move_vips_back_to_a(cluster)
 
 
+@pytest.mark.release
 def test_unresponsive_gateway_is_reported_but_moves_no_vip(cluster):
     """The gateway may be down for all nodes, so the status reports it but no VIP moves."""
     node, before = cluster["a"], get_move_indexes(cluster)
@@ -106,6 +108,7 @@ def test_unresponsive_gateway_is_reported_but_moves_no_vip(cluster):
     assert get_move_indexes(cluster) == before
 
 
+@pytest.mark.release
 def test_vip_leaves_a_node_with_a_wrong_gateway_neighbour_entry(cluster):
     """The owner has a permanent neighbour entry with an outdated MAC address of the gateway. The VIP must move to a node that has the
     right one."""
@@ -118,6 +121,7 @@ def test_vip_leaves_a_node_with_a_wrong_gateway_neighbour_entry(cluster):
     move_vips_back_to_a(cluster)
 
 
+@pytest.mark.release
 def test_vip_leaves_an_interface_that_becomes_a_bridge_port(cluster):
     """The bridge takes over the packets for the addresses that remain on its port."""
     node = cluster["a"]
@@ -130,6 +134,7 @@ def test_vip_leaves_an_interface_that_becomes_a_bridge_port(cluster):
     move_vips_back_to_a(cluster)
 
 
+@pytest.mark.release
 def test_wrong_neighbour_entry_on_one_node_is_reported(cluster):
     """Other hosts reach the VIP, but clients on that one node do not."""
     b, address = cluster["b"], VIPS["four"].split("/")[0]

@@ -217,6 +217,7 @@ def test_vip_uses_the_interface_with_the_preferred_route(cluster):
               f"addr del {node.ip4}/16 dev eth0", f"addr add {node.ip4}/16 dev eth0"], node.netns)  # fmt: skip
 
 
+@pytest.mark.release
 def test_each_removed_host_address_starts_its_own_grace_period(cluster):
     """Two interfaces lose the host's address a few seconds apart. The VIP on the second one must stay for
     its full grace period, although the grace period of the first ends earlier."""
@@ -303,6 +304,7 @@ def test_node_renamed_while_down_learns_its_new_name():
         wait_until(lambda: any(row["name"] == "db2" and row["status"] == "up" for row in a.rows("node", "list")), "it is up again")
 
 
+@pytest.mark.release
 def test_containers_on_a_node_whose_daemon_was_killed_reach_the_vip():
     """The packet fence that a killed daemon leaves behind must block the host's own use of the VIP. It
     must not block the traffic of containers or virtual machines that the host routes for."""

@@ -75,6 +75,7 @@ def b(cluster):
     return cluster["b"]
 
 
+@pytest.mark.release
 def test_vips_answer_before_their_addresses_and_are_held_after_them(cluster):
     a, b, c = cluster
     add_vips(cluster, "c", "b")
@@ -89,6 +90,7 @@ def test_vips_answer_before_their_addresses_and_are_held_after_them(cluster):
     assert [fence["silent_ms"] for fence in cluster.list_fences("b")] == []
 
 
+@pytest.mark.in_ci("kill")
 @pytest.mark.parametrize("fault", ["kill", "stop"])
 def test_routes_of_a_failed_daemon_stop_answering_before_another_node_takes_the_vips(cluster, b, fault):
     witness = cluster.witness(*cluster.last, period_ms=10)
@@ -117,6 +119,7 @@ def test_restarted_daemon_replaces_the_routes_of_its_predecessor(cluster, b):
     wait_until_holds_all(b)
 
 
+@pytest.mark.release
 def test_release_and_shutdown_delete_routes(cluster, b):
     for address in cluster.last:
         cluster["a"].vipctl("vip", "set", address, "--nodes", "c")

@@ -237,6 +237,7 @@ def test_connections_are_reset_after_the_drain_timeout(site):
     wait_until(lambda: has_logged(a, "keeping-ended", "drain-timeout"), "a logs the end")
 
 
+@pytest.mark.release
 def test_the_default_timeout_of_a_wait_allows_for_the_drain_timeout(site):
     a, b, _ = site.cluster
     site.add_vips()
@@ -247,6 +248,7 @@ def test_the_default_timeout_of_a_wait_allows_for_the_drain_timeout(site):
     expect_reset(pairs)
 
 
+@pytest.mark.release
 def test_a_thousand_connections_outlive_several_moves_and_the_loss_of_a_holder(site):
     a, b, c = site.cluster
     site.add_vips()
@@ -294,6 +296,7 @@ def test_new_connections_outlive_a_short_absence_of_the_owner(fault, profile):
         exchange(pairs)
 
 
+@pytest.mark.in_ci("announced")
 @pytest.mark.parametrize("how", ["kill", "announced"])
 def test_connections_outlive_restarts_of_both_daemons(site, how):
     a, b, _ = site.cluster
@@ -329,6 +332,7 @@ def test_a_clean_stop_waits_for_a_download_that_the_server_has_closed(site):
     assert not has_local_route(a)
 
 
+@pytest.mark.release
 def test_a_maintenance_waits_for_the_connections(site):
     a, b, _ = site.cluster
     site.add_vips()
@@ -341,6 +345,7 @@ def test_a_maintenance_waits_for_the_connections(site):
         assert maintenance.wait(PATIENCE_S) == 0
 
 
+@pytest.mark.release
 def test_a_maintenance_reports_the_connections_that_it_has_reset(site):
     a, b, _ = site.cluster
     site.add_vips()
@@ -354,6 +359,7 @@ def test_a_maintenance_reports_the_connections_that_it_has_reset(site):
     expect_reset(pairs)
 
 
+@pytest.mark.in_ci("power", "del")
 @pytest.mark.parametrize("end", ["disable", "del", "exclusive", "check", "uplink", "power"])
 def test_kept_connections_are_reset(site, end):
     a, b, _ = site.cluster
@@ -383,6 +389,7 @@ def test_kept_connections_are_reset(site, end):
         wait_until(lambda: not has_local_route(a), "a has removed its routes")
 
 
+@pytest.mark.release
 def test_after_a_failed_check_the_first_request_to_the_new_owner_is_reset(site):
     """The former owner's own resets are lost. The new owner's kernel replies at once, so the client need not repeat its request."""
     a = site.cluster["a"]
@@ -402,6 +409,7 @@ def test_after_a_failed_check_the_first_request_to_the_new_owner_is_reset(site):
         assert count_retransmissions(client) == n_before
 
 
+@pytest.mark.release
 def test_without_a_drain_timeout_a_move_resets_the_connections(site):
     a, b, _ = site.cluster
     b.vipctl("settings", "set", "drain-timeout=0s")
@@ -411,6 +419,7 @@ def test_without_a_drain_timeout_a_move_resets_the_connections(site):
     expect_reset(pairs)
 
 
+@pytest.mark.release
 def test_kept_connections_follow_a_new_mac_address_of_their_node(site):
     """A bond changes its address like this when it fails over to another port."""
     a, b, _ = site.cluster
@@ -423,6 +432,7 @@ def test_kept_connections_follow_a_new_mac_address_of_their_node(site):
     exchange(pairs)
 
 
+@pytest.mark.release
 def test_a_new_connection_may_have_the_ports_of_a_kept_one(site):
     a, b, _ = site.cluster
     site.add_vips()
@@ -436,6 +446,7 @@ def test_a_new_connection_may_have_the_ports_of_a_kept_one(site):
     exchange(site.connect(b, [VIP4], source=source))
 
 
+@pytest.mark.release
 def test_connections_to_a_virtual_mac_address_are_kept(site):
     a, b, _ = site.cluster
     site.add_vips("--vmac", "true")
@@ -444,6 +455,7 @@ def test_connections_to_a_virtual_mac_address_are_kept(site):
     exchange(pairs + site.connect(b))
 
 
+@pytest.mark.release
 def test_a_holder_without_the_ebpf_fence_resets_and_doctor_says_so():
     with open_site(b={"fence": "nftables"}) as site:
         a, b, _ = site.cluster
@@ -457,6 +469,7 @@ def test_a_holder_without_the_ebpf_fence_resets_and_doctor_says_so():
         expect_reset(on_b)
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("how", ["pause", "kill"])
 def test_an_owner_that_returns_after_the_grace_keeps_nothing(site, how):
     a, b, _ = site.cluster
@@ -497,6 +510,7 @@ def test_a_keeper_accepts_no_new_connection_and_nothing_without_a_lease(site):
     assert select.select([server], [], [], 1)[0] == []
 
 
+@pytest.mark.release
 def test_a_killed_keeper_accepts_nothing_for_the_vip_on_its_other_interfaces(site):
     a, b, c = site.cluster
     site.add_vips()
@@ -514,6 +528,7 @@ def test_a_killed_keeper_accepts_nothing_for_the_vip_on_its_other_interfaces(sit
     assert server.recv(100).decode() == a.cluster_ip4
 
 
+@pytest.mark.release
 def test_a_keeper_does_not_answer_for_a_vip_that_is_on_its_way_back(site):
     """The VIP's holder is paused, so its kernel answers until its lease ends."""
     a, b, c = site.cluster

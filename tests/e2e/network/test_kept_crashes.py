@@ -32,6 +32,7 @@ GRACE_S = 5
 SLACK_S = 0.8  # This is less than the pause before a second tickle ACK.
 
 
+@pytest.mark.release
 def test_a_client_whose_reset_was_withheld_need_not_send_again():
     """No node but the dead one knew these connections, so they get no tickle ACK."""
     with open_site() as site:

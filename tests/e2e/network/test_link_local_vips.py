@@ -206,6 +206,7 @@ def test_a_vip_leaves_an_interface_that_loses_its_alternative_name(cluster):
     ip("-n", b.netns, "link", "property", "del", "dev", "lan1", "altname", "inside")
 
 
+@pytest.mark.release
 def test_link_local_vip_answers_with_its_virtual_mac_address(cluster):
     add_vip(cluster, "gateway", "lan1", cluster["a"], "--vmac", "7")
     wait_until(lambda: solicit_advertised_macs(cluster, "lan1") == {"00:00:5e:00:02:07"}, "the virtual MAC address answers")

@@ -156,6 +156,7 @@ def test_another_interface_counts_at_once():
             wait_until(lambda at=dev: "10.99.0.50" in node.addresses(at), f"on {dev}")
 
 
+@pytest.mark.release
 def test_more_vips_change_their_interface_than_one_pass_moves():
     """The passes follow each other, and do not wait for rounds of renewals either. A pass moves 64 VIPs, and the rounds for
     seven passes would take longer than a wait may."""
@@ -174,6 +175,7 @@ def test_more_vips_change_their_interface_than_one_pass_moves():
         assert not moving & node.addresses("eth0")
 
 
+@pytest.mark.release
 def test_a_named_interface_that_lost_its_network():
     """The VIP would be there, and could answer nobody. It goes where that interface has an address of its network."""
     with Cluster(3, profile=CALM, separate=True) as cluster:
@@ -235,6 +237,7 @@ def test_a_mistyped_interface_is_told():
         wait_until(lambda: words in " ".join(made["c"].vipctl_raw("doctor").stdout.split()), "its doctor, by the node's own table")
 
 
+@pytest.mark.release
 @pytest.mark.exclusive  # The 256 bridges keep the rtnl lock busy.
 def test_networks_of_containers_displace_none():
     """Where the node's file names no interface 256 of them are looked at: not those of containers, made later, first."""
@@ -395,6 +398,7 @@ def test_a_firewall_that_passes_tcp_alone():
         wait_until(lambda: "UDP heartbeats do not arrive" not in node.vipctl_raw("doctor").stdout, "its doctor is content")
 
 
+@pytest.mark.release
 def test_a_firewall_that_passes_datagrams_alone():
     """The node has its lease, and knows by heartbeats who leads; it can change nothing, and does not say that nobody can."""
     with Cluster(3, profile=CALM) as cluster:

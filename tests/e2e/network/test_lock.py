@@ -40,6 +40,7 @@ def test_held_rtnl_lock_causes_no_lease_loss():
             stays(lambda: not any(LEASE_LOST_MESSAGE in other.log_text()[marks[other.name] :] for other in cluster))
 
 
+@pytest.mark.release
 @pytest.mark.exclusive
 def test_moving_a_vip_with_a_service_does_not_wait_for_the_rtnl_lock():
     with Cluster(3, profile=TIMING) as cluster:
@@ -56,6 +57,7 @@ def test_moving_a_vip_with_a_service_does_not_wait_for_the_rtnl_lock():
         stays(lambda: LEASE_LOST_MESSAGE not in owner.log_text()[logged:])
 
 
+@pytest.mark.release
 @pytest.mark.exclusive
 def test_wait_option_waits_for_a_route_that_the_rtnl_lock_delays():
     """The test reads /proc/net/route, because that file does not wait for the lock."""
@@ -71,6 +73,7 @@ def test_wait_option_waits_for_a_route_that_the_rtnl_lock_delays():
                 assert (gateway_in_proc in routes.read_text()) == is_expected
 
 
+@pytest.mark.release
 @pytest.mark.exclusive
 def test_wait_option_waits_for_a_change_of_the_interface_that_the_rtnl_lock_delays():
     """The test reads /proc/net/if_inet6, because that file does not wait for the lock."""
@@ -89,6 +92,7 @@ def test_wait_option_waits_for_a_change_of_the_interface_that_the_rtnl_lock_dela
         assert [line.split()[-1] for line in lines if line.startswith(vip_in_proc)] == ["lan1"]
 
 
+@pytest.mark.release
 @pytest.mark.exclusive
 def test_restarted_daemon_votes_while_the_rtnl_lock_delays_its_packet_fence():
     with Cluster(3, profile=LONG_LEASE) as cluster:

@@ -121,6 +121,7 @@ def test_a_node_does_not_advertise_a_vip_that_was_added_by_hand():
             assert ("b", "arp") not in second.of(vips[0]).answers
 
 
+@pytest.mark.release
 def test_a_kernel_without_persistent_tables_gets_its_spare_tables_back_after_a_flush():
     source = HARNESS / "no_persistent_tables.c"
     library = witnesses.compiled(TOP / "build" / "e2e", source, ["-shared", "-fPIC"])
@@ -150,6 +151,7 @@ def receive_kept_descriptor(manager, name):
             os.close(fd)
 
 
+@pytest.mark.release
 def test_the_service_manager_keeps_the_tables_through_a_death_and_a_flush(tmp_path):
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind(str(tmp_path / "notify"))
@@ -175,6 +177,7 @@ def test_the_service_manager_keeps_the_tables_through_a_death_and_a_flush(tmp_pa
                 wait_answered_by(owner, witness, vips)
 
 
+@pytest.mark.release
 def test_a_node_only_votes_while_lo_is_down_and_then_updates_its_fence():
     with cluster_with_owner() as (cluster, owner, vips, witness):
         deleted, added = cluster.vip4(1), cluster.vip4(2)
@@ -207,6 +210,7 @@ def test_a_node_that_starts_while_lo_is_down_only_votes():
             cluster.wait_served(witness, vip, but=["b"])
 
 
+@pytest.mark.in_ci("nftables")
 @pytest.mark.parametrize("fence", ["kernel", "nftables"])
 def test_clean_removes_everything_that_a_killed_daemon_has_left(fence):
     def describe_host():

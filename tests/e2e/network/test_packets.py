@@ -28,6 +28,7 @@ def reduce_path_mtu(cluster):
         ip_batch(["link set eth0 gso_max_segs 1"], node.netns)
 
 
+@pytest.mark.in_ci("False")
 @pytest.mark.parametrize("over_ipv6", [False, True])
 def test_cluster_works_over_a_path_that_drops_large_packets(over_ipv6):
     """The test covers handshakes, a large change, and the transfer of the whole log to a node that starts later."""
@@ -52,6 +53,7 @@ def read_arp_requests(link):
             yield socket.inet_ntoa(frame[28:32]), socket.inet_ntoa(frame[38:42])
 
 
+@pytest.mark.release
 def test_connection_attempts_to_absent_nodes_back_off():
     """Each connection attempt makes the host broadcast an ARP request to the whole subnet."""
     with Cluster(4, profile=CALM) as cluster:

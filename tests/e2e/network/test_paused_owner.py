@@ -23,6 +23,7 @@ def pair():
         yield cluster
 
 
+@pytest.mark.in_ci("three_nodes")
 @pytest.mark.parametrize("make_cluster", [three_nodes, pair])
 def test_a_client_that_the_old_owner_has_misled_is_served(make_cluster):
     """A stopped daemon's clock runs on, so the test itself gives the client the entries that a late answer would make."""

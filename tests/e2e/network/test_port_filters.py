@@ -74,6 +74,7 @@ def test_a_host_that_answers_only_probes_without_a_sender_is_found(cluster):
         kernel.sysctl(cluster.rogue.netns, ipv4__conf__eth0__arp_ignore=0)
 
 
+@pytest.mark.release
 def test_a_router_with_proxy_arp_is_no_holder():
     """It answers ordinary requests for every address of the VIP's subnet, to which it has a route."""
     with Cluster(1, profile=CALM) as alone:

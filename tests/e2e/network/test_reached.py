@@ -66,6 +66,7 @@ def test_healthy_vips_are_reported_as_reachable(cluster):
     assert not list_findings(cluster.any(), "vip-unreachable")
 
 
+@pytest.mark.release
 def test_debug_log_shows_each_probe_and_the_resulting_reachability():
     with Cluster(3, profile=CALM) as debugged:
         owner, prober = debugged["a"], debugged["b"]
@@ -97,6 +98,7 @@ def test_brief_loss_of_the_host_address_moves_no_vip(cluster):
     wait_until(lambda: "proto 118" not in ip("-n", node.netns, "route").stdout, "the host's own route is enough")
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("pause_s", [0, 10], ids=["at first", "when what was seen then is old"])
 def test_new_firewall_that_drops_all_probes_makes_reachability_unknown(cluster, pause_s):
     """The VIPs' owner gets a firewall that drops all probes but still admits clients. So when a node that
@@ -131,6 +133,7 @@ def test_vip_counts_as_reachable_when_only_icmp_is_dropped(cluster):
     assert cluster.owner("free") is cluster["a"]
 
 
+@pytest.mark.release
 def test_missing_return_route_is_reported_and_moves_the_vip(cluster):
     node = cluster["a"]
     ip("-n", node.netns, "route", "del", "10.77.0.0/16", "dev", "eth0")
@@ -147,6 +150,7 @@ def test_missing_return_route_is_reported_and_moves_the_vip(cluster):
     wait_until(lambda: "reached" in list_event_kinds(cluster, "one"), "history")
 
 
+@pytest.mark.release
 def test_missing_default_route_is_reported_and_moves_the_vip(cluster):
     """Clients beyond the subnet get no reply from the VIP's owner, but would from the other nodes. If no
     node has a default route, its absence is not a fault."""
@@ -161,6 +165,7 @@ def test_missing_default_route_is_reported_and_moves_the_vip(cluster):
     wait_for_vip_reachability(cluster, "one", True)
 
 
+@pytest.mark.release
 def test_replayed_and_forged_echo_replies_are_ignored(cluster):
     """Another host replays captured echo replies of the VIP, and forges new ones. None may count as the reply to a probe."""
     b = cluster["b"]
@@ -184,6 +189,7 @@ def test_replayed_and_forged_echo_replies_are_ignored(cluster):
     wait_for_vip_reachability(cluster, "one", True)
 
 
+@pytest.mark.release
 def test_wrong_static_neighbour_entry_is_reported(cluster):
     """The other nodes have a permanent neighbour entry with an outdated MAC address for the VIP."""
 
@@ -214,6 +220,7 @@ def test_rp_filter_on_a_second_interface_is_reported(cluster):
     wait_for_vip_reachability(cluster, "one", True)
 
 
+@pytest.mark.release
 def test_rp_filter_is_reported_when_all_nodes_have_two_interfaces():
     """On every node the routes prefer the second interface, and rp_filter drops what arrives on the
     first. So no node receives packets from another node on the first interface."""
@@ -233,6 +240,7 @@ def test_rp_filter_is_reported_when_all_nodes_have_two_interfaces():
         wait_until(lambda: "rp_filter" in (cluster.vip("one").get("why") or ""), "the cause", every=0.1)
 
 
+@pytest.mark.release
 def test_arp_ignore_that_silences_the_vip_is_reported(cluster):
     node = cluster["a"]
     node.exec("sysctl", "-qw", "net.ipv4.conf.all.arp_ignore=8")
@@ -243,6 +251,7 @@ def test_arp_ignore_that_silences_the_vip_is_reported(cluster):
     wait_for_vip_reachability(cluster, "one", True)
 
 
+@pytest.mark.release
 def test_two_nodes_use_the_gateway_to_decide_which_is_cut_off():
     """The probing node has had no traffic with any host in the subnet. It probes the gateway to learn whether it is cut off itself."""
     with Cluster(2, profile=CALM, separate=True) as cluster:
@@ -273,6 +282,7 @@ def test_vip_is_announced_again_when_the_switch_port_starts_forwarding(cluster):
     wait_until(lambda: client_can_ping(cluster, "10.77.1.2"), "the client has heard where it is")
 
 
+@pytest.mark.release
 def test_frequent_heartbeats_do_not_speed_up_the_probes():
     """After a change to a slow timing, the nodes keep their short heartbeat interval for a while. If probes and their timeouts
     followed the heartbeats, a new VIP would be reported as unreachable."""
@@ -288,6 +298,7 @@ def test_frequent_heartbeats_do_not_speed_up_the_probes():
         assert n_replies <= 1 + (time.monotonic() - start) / 2
 
 
+@pytest.mark.release
 def test_a_vip_that_is_held_late_is_never_reported_as_unreachable():
     """The VIP waits because of an address conflict, and the other nodes probe it in vain meanwhile."""
     with Cluster(3, profile=CALM) as debugged:

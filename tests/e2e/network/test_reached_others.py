@@ -37,6 +37,7 @@ def add_firewall_rules(node, *rules, hook="input"):
         input=f"table inet late {{\nchain late {{ type filter hook {hook} priority 0;\n{text}\n}}\n}}\n")  # fmt: skip
 
 
+@pytest.mark.release
 @pytest.mark.parametrize(
     ("rules", "silent"),
     [
@@ -97,6 +98,7 @@ def test_vip_on_a_down_interface_is_not_answered_on_another(cluster):
     wait_until(lambda: cluster.vip("two")["state"] == "held", "it is held again")
 
 
+@pytest.mark.release
 def test_probe_replies_from_another_cluster_are_ignored():
     """The other cluster has a different key and the same VIP address. While the VIP's owner in this
     cluster is cut off, the other cluster's replies to probes must not make the VIP count as reachable."""

@@ -54,6 +54,7 @@ def good(cluster):
     assert cluster.wait_held(*names) == homes and [cluster.vip(name)["moved"] for name in names] == moved
 
 
+@pytest.mark.release
 def test_refused_by_every_kernel(cluster, good):
     bad = cluster.vip4(9)
     with refusing(bad, *cluster):

@@ -61,6 +61,7 @@ def test_the_switch_shuts_down_a_port_at_its_16th_frame():
             eventually(lambda: ping(cluster, a.ip4), False)
 
 
+@pytest.mark.in_ci("0-yes")
 @pytest.mark.parametrize(("rate", "stateless"), [(0, "yes"), (5, "no"), for_release(0, "no"), for_release(5, "yes")])
 def test_eight_vips_are_added_survive_a_power_cut_and_fail_over(rate, stateless):
     with Cluster(3, profile=CALM, separate=True) as cluster:
@@ -110,6 +111,7 @@ def test_eight_vips_fail_over_beside_the_probes_of_the_gateway(rate, stateless):
             wait_until_served(pair, switch)
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("n_nodes", [2, 3])
 def test_a_takeover_by_hand_shuts_no_port(n_nodes):
     with Cluster(n_nodes, profile=CALM, separate=True, arbiter="none") as cluster:

@@ -63,6 +63,7 @@ def test_a_running_node_translates_only_for_its_own_vips(fence):
         site.assert_translates_nothing(a, flows)
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("fence, has_service", [
     ("kernel", False),
     pytest.param("kernel", True, marks=pytest.mark.release),
@@ -91,6 +92,7 @@ def test_doctor_reports_a_node_that_keeps_dropping_packets_for_a_vip(fence, has_
         eventually(list_dropping_nodes, [], every=1)
 
 
+@pytest.mark.in_ci("kernel-hang", "nftables-kill")
 @pytest.mark.parametrize("fence, fault", [("kernel", "hang"), ("nftables", "kill"), ("kernel", "partition")])
 def test_a_failed_owner_translates_nothing(fence, fault):
     with Site(fence) as site:
@@ -111,6 +113,7 @@ def test_a_failed_owner_translates_nothing(fence, fault):
         site.assert_translates_nothing(a, flows)
 
 
+@pytest.mark.in_ci("kernel")
 @both_fences
 def test_a_node_that_boots_without_a_quorum_translates_nothing(fence):
     with Site(fence) as site:
@@ -153,6 +156,7 @@ def assert_sends_nothing_as_vip(site, node):
     assert site.list_delivered(translated, "snat", "client") == []
 
 
+@pytest.mark.in_ci("kernel")
 @both_fences
 def test_a_killed_owner_translates_nothing_for_its_virtual_mac_address(fence):
     with Site(fence) as site:

@@ -62,6 +62,7 @@ def move_to_b(cluster, vips):
     wait_until(lambda: cluster["b"].addresses() >= set(vips) and not cluster["a"].addresses() & set(vips), "the VIPs are on b")
 
 
+@pytest.mark.in_ci("yes")
 @pytest.mark.parametrize("stateless", ["yes", "no"])
 def test_a_client_on_the_former_owners_switch_follows_a_move(stateless):
     with Cluster(3, profile=CALM, separate=True) as cluster:

@@ -31,6 +31,7 @@ def test_containers_take_the_nftables_fence_and_say_why(containers):
         stays(lambda: "the packet fence of the previous vipd process" not in node.log_text())
 
 
+@pytest.mark.in_ci("stop")
 @pytest.mark.parametrize("fault", ["stop", "kill"])
 def test_an_owner_that_hangs_or_dies_never_gives_two_holders(containers, fault):
     vips = [containers.vip4(0), containers.vip6(0)]
@@ -77,6 +78,7 @@ def test_a_container_that_can_have_neither_fence_ends_and_names_both_causes():
         assert node.exec("nft", "list", "tables").stdout == ""
 
 
+@pytest.mark.release
 def test_a_witness_in_a_container_runs_without_a_fence():
     with ContainerCluster(3, profile=CALM) as cluster:
         c = cluster["c"]

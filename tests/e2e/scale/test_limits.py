@@ -11,6 +11,7 @@ NODES_MAX = 64
 VIPS_MAX = 16384
 
 
+@pytest.mark.release
 def test_the_last_of_sixty_four_members_holds_a_vip_and_fails_over():
     """Only the three voters and the last member run."""
     with Cluster(4, founders=3) as cluster:
@@ -45,6 +46,7 @@ def test_sixty_four_nodes(say):
         cluster.wait_held(*vips, but=[leader.name])
 
 
+@pytest.mark.release
 @pytest.mark.exclusive
 def test_as_many_vips_as_are_promised(say):
     with Cluster(3, profile=CALM) as cluster:
@@ -76,6 +78,7 @@ def life_s(node, bare):
     return next((info["valid_life_time"] for info in shown[0]["addr_info"] if info["local"] == bare), 0)
 
 
+@pytest.mark.release
 def test_a_vip_that_comes_when_many_have_gone_is_renewed_in_time(say):
     """The more VIPs there are the longer each address lives, and the more rarely they are renewed."""
     with Cluster(1, profile=CALM) as cluster:

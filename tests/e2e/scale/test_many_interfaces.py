@@ -100,6 +100,7 @@ def get_doctor_output(node):
     return " ".join(node.vipctl_raw("doctor").stdout.split())
 
 
+@pytest.mark.release
 @pytest.mark.exclusive
 @pytest.mark.parametrize("own_addresses", [True, pytest.param(False, marks=pytest.mark.release)], ids=["own-addresses", "no-addresses"])
 @timed_in_release

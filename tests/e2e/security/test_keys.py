@@ -105,6 +105,7 @@ def test_the_key_is_changed_under_ping(cluster, say):
     cluster.wait_formed()
 
 
+@pytest.mark.release
 def test_nobody_is_cut_off_by_a_change(cluster):
     """A node without the new key, one that is down, and what is no key: refused before anything changes, with the node's name."""
     old, new = cluster["a"].folder.joinpath("cluster.key").read_text(), new_key()
@@ -215,6 +216,7 @@ def silent(node, folder):
         run(*enter, "umount", "-l", folder)
 
 
+@pytest.mark.release
 @pytest.mark.skipif(not os.path.exists("/dev/fuse"), reason="this host has no /dev/fuse for a disk that hangs")
 def test_a_disk_that_keeps_files_keeps_nobody():
     """Who may only look can ask for the keys, and for what is wrong with the programs of hooks: the loop reads neither."""

@@ -83,6 +83,7 @@ def test_nothing_is_said_in_the_clear(cluster, tmp_path, say):
         assert what not in seen, what
 
 
+@pytest.mark.in_ci("key-a different cluster key")
 @pytest.mark.parametrize("what, words", [("key", "a different cluster key"), ("cluster", "a different cluster name")])
 def test_another_key_or_cluster_is_refused_and_both_say_so_once(cluster, what, words):
     formed(cluster)
@@ -187,6 +188,7 @@ def flood():
 FLOOD_S = 3
 
 
+@pytest.mark.in_ci("forged")
 @pytest.mark.exclusive
 @pytest.mark.parametrize("kind", ["noise", "forged", "replayed"])
 def test_a_flood_of_datagrams_costs_no_lease(cluster, flood, say, kind):
@@ -267,6 +269,7 @@ def test_what_was_recorded_is_worth_nothing_after_a_restart(cluster):
     assert rows == {row["name"]: (row["owner"], row["since_ms"]) for row in cluster.any().rows("vip", "list")}
 
 
+@pytest.mark.release
 def test_a_member_that_reads_nothing_holds_up_nobody(cluster, say):
     """Half open: its kernel accepts, and the daemon is stopped. The others go on, and what waits for it is bounded."""
     formed(cluster)
@@ -316,6 +319,7 @@ def test_leases_outlive_connections(cluster):
     assert rows == {row["name"]: (row["owner"], row["since_ms"]) for row in cluster.any().rows("vip", "list")}
 
 
+@pytest.mark.release
 def test_restarts_with_loss(cluster):
     """One packet of ten is lost, while every node is restarted, and then all at once."""
     formed(cluster)

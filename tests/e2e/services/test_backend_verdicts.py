@@ -104,6 +104,7 @@ def test_a_new_owner_starts_from_the_verdicts_of_the_old_one():
         assert not {"backend-fails", "service-down"} & {row["kind"] for row in a.vipctl("history", "--service", "web")}
 
 
+@pytest.mark.release
 def test_a_standby_that_reaches_no_backend_is_no_redundancy(tmp_path):
     (tmp_path / "index.html").write_text("hello")
     with Cluster(3, profile=CALM) as cluster:
@@ -145,6 +146,7 @@ def test_a_standby_that_reaches_no_backend_is_no_redundancy(tmp_path):
         eventually(lambda: a.vipctl("status")["survives"], True, every=0.3)
 
 
+@pytest.mark.release
 def test_the_plan_counts_the_connections_that_the_next_owner_cannot_forward(tmp_path):
     (tmp_path / "index.html").write_text("hello")
     with Cluster(3, profile=CALM) as cluster:

@@ -32,6 +32,7 @@ def ask(cluster, protocol):
     return False
 
 
+@pytest.mark.in_ci("tcp")
 @pytest.mark.parametrize("protocol", ["tcp", "udp"])
 def test_a_hung_backend_is_avoided_until_it_replies_again(protocol):
     with Cluster(1, CALM) as cluster, contextlib.ExitStack() as stack:

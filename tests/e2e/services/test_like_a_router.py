@@ -60,6 +60,7 @@ def compare_with_kernel(plan):
         assert service.wait_for(probes, 0) != set(probes), "the network is broken"
 
 
+@pytest.mark.in_ci("inner-router")
 @pytest.mark.parametrize("name", PLANS)
 def test_a_service_delivers_what_the_kernel_delivers(name):
     compare_with_kernel(PLANS[name])
@@ -71,6 +72,7 @@ def test_a_service_delivers_what_the_kernel_delivers_in_a_drawn_network(seed):
     compare_with_kernel(Plan.draw(seed))
 
 
+@pytest.mark.release
 def test_the_flows_of_a_backends_neighbour_do_not_make_it_look_hung():
     """The backends reply to the neighbour directly until the service has noticed that. Meanwhile one of them answers another client."""
     with Network(PLANS["inner-router"]) as network, Traffic(network) as service:
@@ -90,6 +92,7 @@ def test_the_flows_of_a_backends_neighbour_do_not_make_it_look_hung():
             wait_until(are_all_delivered, "every flow of the neighbour is delivered")
 
 
+@pytest.mark.in_ci("other-node")
 @pytest.mark.parametrize("kept", ["a", "b"], ids=["owner", "other-node"])
 def test_a_client_learns_the_mtu_of_a_container_from_the_backends_node(kept):
     """The node's kernel sends the ICMP error here, because only the link to the container is too narrow."""

@@ -135,6 +135,7 @@ def test_to_and_backup_each_replace_their_own_list(cluster, tmp_path):
     assert node.vipctl_raw("service", "set", "db", "--backup", "10.77.0.201").returncode == USAGE
 
 
+@pytest.mark.release
 def test_failures_of_backends_are_events_and_notifications(cluster):
     node = cluster["a"]
     with run_inbox(cluster) as received:
@@ -232,6 +233,7 @@ def test_backend_that_denies_the_role_is_not_used_until_fall(cluster):
     wait_for_answer(cluster.watcher, CURL_REFUSED)
 
 
+@pytest.mark.release
 def test_a_restarted_daemon_keeps_clients_away_from_a_failed_backend(cluster):
     node = cluster["a"]
     set_ready(cluster, 203)
@@ -246,6 +248,7 @@ def test_a_restarted_daemon_keeps_clients_away_from_a_failed_backend(cluster):
     wait_for_answer(cluster.watcher, "201")
 
 
+@pytest.mark.release
 def test_backends_have_not_failed_because_a_nodes_own_link_was_down():
     with Cluster(3, profile=CALM, separate=True) as site:
         a, b, _ = site.start().wait_formed()

@@ -159,6 +159,7 @@ def download_file(cluster, ftp):
     return content
 
 
+@pytest.mark.release
 def test_an_ftp_session_lasts_through_drains_and_a_move():
     with run_site(3) as (cluster, _):
         node = cluster["a"]
@@ -243,6 +244,7 @@ def test_backends_send_from_the_vip_beside_a_range_of_ports():
         assert kernel.inside(cluster.client, lambda: run("curl", "-sS", f"tftp://{VIP}/boot")).stdout == 2000 * "x"
 
 
+@pytest.mark.release
 def test_status_names_the_missing_route_even_for_one_way_traffic(single):
     cluster, servers = single
 

@@ -4,6 +4,8 @@ import fcntl
 import socket
 import struct
 
+import pytest
+
 import kernel
 from cluster import Cluster, ip_batch
 from drawn_networks import PORT, add_nat_table, make_dnat_rules
@@ -44,6 +46,7 @@ def test_doctor_names_routes_that_replies_cannot_follow():
         expect_notes(a, "too-many-routes", 0)
 
 
+@pytest.mark.release
 def test_doctor_names_a_tunnel():
     with Cluster(1) as cluster:
         a = cluster.start().wait_formed()["a"]
@@ -56,6 +59,7 @@ def test_doctor_names_a_tunnel():
         expect_notes(a, "tunnel-not-balanced", 0)
 
 
+@pytest.mark.release
 def test_doctor_names_published_ports_that_local_clients_cannot_use():
     with Cluster(1) as cluster:
         a = cluster.start().wait_formed()["a"]

@@ -307,6 +307,7 @@ def test_explain_without_a_client_port_lists_all_possible_backends(running_clust
     assert node.vipctl(*ask)["backend"] == "10.77.0.202:80"
 
 
+@pytest.mark.release
 def test_backend_that_passes_checks_but_ignores_clients_is_reported(running_cluster, node):
     """Health checks come from the node's own address. Client packets come from the VIP, which the backend's firewall drops."""
     rules = "table inet own {\n chain in {\n type filter hook input priority 0\n ip saddr 10.77.1.1 ip daddr 10.77.0.201 drop\n }\n}\n"

@@ -7,6 +7,8 @@ import socket
 import subprocess
 import time
 
+import pytest
+
 import kernel
 from backend_host import Host
 from cluster import CALM, PATIENCE_S, VIPCTL, Cluster, ip, wait_until
@@ -138,6 +140,7 @@ def stop_sink(cluster, address):
         sender.sendto(b"end", (address, 514))
 
 
+@pytest.mark.release
 def test_a_udp_server_is_drained_without_loss(say):
     """The senders never pause, so the drain cannot wait for their flows to end. One sender is outside, and one is on the owner."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:

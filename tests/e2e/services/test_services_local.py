@@ -13,6 +13,7 @@ from traffic import run_script
 SETTLE_S = 3
 
 
+@pytest.mark.in_ci("True-4")
 @pytest.mark.parametrize(("translated", "family"), [
     (True, 4),
     (False, 6),

@@ -58,6 +58,7 @@ def test_the_first_service_forwards_when_apply_has_waited(site, tmp_path):
     assert fetch_page(cluster).endswith(b"hello")
 
 
+@pytest.mark.release
 def test_wait_covers_the_node_of_a_backend_that_may_not_hold_the_vip(site, tmp_path):
     """Such a node checks no backend, but the clients' packets reach its own only through its eBPF programs."""
     cluster, _ = site
@@ -79,6 +80,7 @@ def test_wait_covers_the_node_of_a_backend_that_may_not_hold_the_vip(site, tmp_p
     assert fetch_page(cluster).endswith(b"hello")
 
 
+@pytest.mark.in_ci("a-nftables")
 @pytest.mark.parametrize(("name", "fence"), [("a", "nftables"), ("a", "addresses"), ("c", "nftables")])
 def test_a_backend_on_a_node_that_cannot_run_services_is_reached_by_snat(site, tmp_path, name, fence):
     """The VIP allows c as an owner, but not a."""
@@ -91,6 +93,7 @@ def test_a_backend_on_a_node_that_cannot_run_services_is_reached_by_snat(site, t
     eventually(lambda: node.vipctl("service", "show", "web")["backends"][0]["state"], "up")
 
 
+@pytest.mark.release
 def test_a_backend_on_such_a_node_needs_the_vip_in_mode_direct(site, tmp_path):
     cluster, _ = site
     a = restart_with_fence(cluster["a"], "nftables")
@@ -112,6 +115,7 @@ def test_a_backend_gets_new_connections_right_after_its_daemon_has_stopped(site,
     assert fetch_page(cluster).endswith(b"hello")
 
 
+@pytest.mark.release
 def test_closed_connections_do_not_count_when_their_backend_becomes_the_owner(site):
     cluster, backend = site
     a = cluster["a"]
