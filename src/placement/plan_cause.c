@@ -2,15 +2,21 @@
 
 #include "placement/plan_private.h"
 
+static enum condition_kind classify_failure(const struct check *check, int node)
+{
+    if (!check->spec.role) {
+        return CONDITION_CHECK_FAILS;
+    }
+    return plan_in(check->replicas, node) ? CONDITION_ROLE_GIVEN_UP : CONDITION_ROLE_LOST;
+}
+
 static struct stored_cause find_failing_check(const struct table *table, uint64_t checks, int node)
 {
     FOR_BITS(slot, checks) {
         const struct check *check = &table->checks[slot];
 
         if (plan_in(check->failing, node)) {
-            return (struct stored_cause){.kind =
-                                             check->spec.role ? CONDITION_ROLE_LOST : CONDITION_CHECK_FAILS,
-                                         .check = (uint8_t)(slot + 1)};
+            return (struct stored_cause){.kind = classify_failure(check, node), .check = (uint8_t)(slot + 1)};
         }
     }
     return (struct stored_cause){0};

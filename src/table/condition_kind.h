@@ -131,8 +131,9 @@ enum __attribute__((packed)) condition_kind
     CONDITION_PORT_DEAD,        /* A VIP's server has stopped, and its clients are refused. */
     CONDITION_GATEWAY_LOST, /* A node's gateways have stopped replying, and those of another node have not. */
     CONDITION_CLIENTS_UNANSWERED, /* After a planned move, the clients get no answer on the new owner. */
+    CONDITION_ROLE_GIVEN_UP,      /* A VIP's owner says that it is a replica, as in a switchover. */
 };
-#define CONDITION_KINDS_N 96
+#define CONDITION_KINDS_N 97
 ASSERT_ENUM_COUNT(condition_kind, CONDITION_KINDS_N);
 
 /* The condition that has caused a move or an event. */

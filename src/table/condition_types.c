@@ -392,6 +392,10 @@ const struct condition_type CONDITION_TYPES[] = {
          * check](../recipes/databases.md), for example because its database is no longer the primary. */
         .in[VIEW_MOVE] = {"{node} stopped passing role check {detail}"},
     },
+    [CONDITION_ROLE_GIVEN_UP] = {
+        .code = "role-lost",
+        .in[VIEW_MOVE] = {"{node} became a replica, as role check {detail} says"},
+    },
     [CONDITION_DEAD_LINK] = {
         .code = "dead-link",
         /** VIEW_REQUIREMENT: No host replies to the node on an interface. */

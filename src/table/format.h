@@ -24,7 +24,7 @@
  * - A snapshot has no fields for long leases, or for the history from before the first alerts.
  * - The answers `replica` and `unknown` of role checks (health-checks.md), in heartbeats, `COMMAND_HEALTH`, checks and
  *   `service.report`. Checks, backends and `COMMAND_ALARM` have the primary, and the servers that have been replicas.
- * - `COMMAND_UNBAR`, and the event `role-unbarred`.
+ * - `COMMAND_UNBAR`, the event `role-unbarred`, and the cause of a move whose owner has become a replica.
  */
 
 #define ROLE_ANSWERS_FORMAT 11 /* A role check only passes or fails, and no former primary is barred. */

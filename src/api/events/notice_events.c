@@ -92,7 +92,9 @@ bool notice_classify_event(const struct table *table, uint64_t number, struct no
     if (entry->kind == HISTORY_FENCE || entry->kind == HISTORY_ADMIT) {
         lower_severity_of_planned_node_event(table, ret);
     }
-    if (entry->kind == HISTORY_MOVE && (entry->reason == REASON_CRASH || entry->reason == REASON_HEALTH)) {
+    bool is_switchover = entry->cause.kind == CONDITION_ROLE_GIVEN_UP;
+    if (entry->kind == HISTORY_MOVE && !is_switchover &&
+        (entry->reason == REASON_CRASH || entry->reason == REASON_HEALTH)) {
         ret->severity = SEVERITY_WARNING;
     }
     return true;
