@@ -16,6 +16,7 @@
 #include "api/service/service_report.h"
 #include "base/buffer.h"
 #include "table/attribute/type.h"
+#include "table/role_bar.h"
 #include "table/service/service_pool.h"
 #include "table/service/service_ports.h"
 #include "table/service/service_host.h"
@@ -283,6 +284,7 @@ static struct value *make_backend_row(const struct api_call *call, int slot, int
     struct value *row = value_row(call->arena, "address %s, port %u, weight %u, backup %d?, state %s",
                                   ADDR_TEXT(&backend->at.addr), service_get_backend_port(service, backend),
                                   backend->weight, backend->backup, state);
+    value_fill(call->arena, row, "primary %d?, barred %d?", backend->owns_role, backend->is_barred);
     if (backend->node != 0) {
         value_put_string(call->arena, row, "node", call->table->nodes[backend->node - 1].name);
     }
@@ -401,7 +403,9 @@ struct value *api_make_service_row(const struct api_call *call, int slot)
     if (service->check.role) {
         int n_ipv4 = __builtin_popcount(service_find_backends_passing_role_check(service, &health, 4));
         int n_ipv6 = __builtin_popcount(service_find_backends_passing_role_check(service, &health, 6));
-        value_fill(call->arena, row, "role_holders %u", MAX(n_ipv4, n_ipv6));
+        uint32_t busy = role_bar_find_busy_backends(service, &health);
+
+        value_fill(call->arena, row, "role_holders %u, primary_unknown %d?", MAX(n_ipv4, n_ipv6), busy != 0);
     }
     if (service->managed_by[0] != '\0') {
         api_put_attribute(call, row, &SERVICE_ATTRIBUTES[SERVICE_MANAGED_BY], service);

@@ -127,7 +127,8 @@ static const char *describe_pool_problem(const struct api_call *call, const stru
 
 static void add_pool_finding(const struct api_call *call, const struct problem *problem, unsigned family)
 {
-    const char *name = call->table->services[problem->subject].name;
+    const struct service *service = &call->table->services[problem->subject];
+    const char *name = service->name;
     struct finding finding = {
         .cause = problem->cause,
         .is_derived = true,
@@ -138,8 +139,10 @@ static void add_pool_finding(const struct api_call *call, const struct problem *
         finding.effect =
             "if this persists, it is a split brain: each may accept writes that the others do not get";
     }
-    if (problem->cause == PROBLEM_BACKENDS_FAILING && call->table->services[problem->subject].check.role) {
-        finding.advice = "promote a replica with the database's own tools, unless the primary can come back";
+    if (problem->cause == PROBLEM_BACKENDS_FAILING && service->check.role) {
+        finding.vip = call->table->vips[service->vips[0]].name;
+        finding.advice =
+            "if the primary does not recover, stop it and promote a replica with the database's own tools";
     }
     api_add_finding(call,
                     api_format(call, "service %s: %s", name, describe_pool_problem(call, problem, family)),

@@ -158,7 +158,8 @@ static enum remedy_rank rank_remedy(const struct api_call *call, const struct li
         if (cause == PROBLEM_VIP_UNHELD) {
             return REMEDY_EXPLAINS_VIP;
         }
-        if (cause == PROBLEM_ROLE_MISSING) {
+        if (cause == PROBLEM_ROLE_MISSING ||
+            cause == PROBLEM_BACKENDS_FAILING) { /* It names a VIP only for a role. */
             return REMEDY_PROMOTES;
         }
         if (cause == PROBLEM_ROLE_BARRED) {

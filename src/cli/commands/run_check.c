@@ -97,11 +97,11 @@ static const char *describe_role(const struct vipd_value *row, const char *node,
     const char *answer = get_text(vipd_get(row, "roles"), node);
     bool is_barred = false;
 
-    if (answer[0] == '\0') {
-        return "";
-    }
     FOR_EACH (barred, vipd_get(row, "barred")) {
         is_barred |= streq(vipd_text(barred, ""), node);
+    }
+    if (answer[0] == '\0' || has_text(vipd_get(row, "nodes"), node, "unknown")) {
+        return is_barred ? " (barred)" : "";
     }
     return text_format(buf, TEXT_SIZE, " (%s%s)", answer, is_barred ? ", barred" : "");
 }

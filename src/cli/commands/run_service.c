@@ -389,7 +389,9 @@ static void print_service_details(struct cli *cli, const struct vipd_value *row)
     } else if (vipd_get(row, "role_holders") != NULL) {
         say(cli, "role check: exactly one backend should pass\n");
     }
-    if (get_bool(row, "all_failed")) {
+    if (get_bool(row, "primary_unknown")) {
+        say(cli, "%s\n", COLOURED("the primary gives no answer, and keeps its clients", COLOUR_BAD));
+    } else if (get_bool(row, "all_failed")) {
         const char *warning =
             FORMAT_TEMP("every backend%s fails its check, so %s",
                         count_backends_in_state(backends, "up") > 0 ? " of one address family" : "",

@@ -178,6 +178,9 @@ uint32_t service_find_standby_backends(const struct service *service, const stru
             standby |= health->failing & service_get_backends_of_family(service, *family);
         }
     }
+    if (service->check.kind == CHECK_EXEC) {
+        standby &= ~role_bar_get_barred_backends(service); /* A replica would not be barred. */
+    }
     return standby & ~service_find_dead_replicas(service, health);
 }
 

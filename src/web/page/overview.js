@@ -406,7 +406,8 @@ const createBackendRows = (backend) => [
 function createServiceCard(service) {
   const backends = service.backends.map((row) => ({ ...row, state: getKnownResult(service, row.state) }));
   const ports = [...service.ports, ...(service.port_ranges ?? [])];
-  const allFailedEffect = service.on_all_failed === "refuse" ? "clients are refused" : "all backends are used";
+  const policyEffect = service.on_all_failed === "refuse" ? "clients are refused" : "all backends are used";
+  const allFailedEffect = service.primary_unknown ? "the last primary keeps its clients" : policyEffect;
   return createElement(
     "li",
     { class: "aged" },

@@ -47,6 +47,8 @@ def run_site(**start_options):
         backends = ",".join(f"{cluster[name].ip4}:8008" for name in "ab")
         c.vipctl("service", "add", "writers", "--vip", "pool", "--port", "80", "--to", backends, "--allow", "all", *CHECK)
         wait_for_servers(cluster, ("a", "a"))
+        if not start_options:  # A node forwards before the leader has recorded the primary. The last release does not show that record.
+            wait_until(lambda: c.vipctl("service", "show", "writers")["backends"][0].get("primary"), "the table has the primary")
         yield cluster
 
 
@@ -115,7 +117,8 @@ def test_busy_primary_keeps_its_clients_and_pages(answer):
             client.settimeout(10)
             client.connect(address)
         set_roles(cluster, a=answer)
-        stays(lambda: ask_servers(cluster), ("a", "a"), until=lambda: list_outages() == {"db", "pool"}, timeout=40)
+        stays(lambda: ask_servers(cluster), ("a", "a"), until=lambda: list_outages() == {"db", "pool"})
+        assert cluster["c"].vipctl("service", "show", "writers")["primary_unknown"] is True
         for client in clients:
             client.sendall(b"GET /name HTTP/1.0\r\n\r\n")
             assert client.makefile("rb").read().endswith(b"\na")
@@ -135,7 +138,7 @@ def test_short_overlap_is_a_switchover_and_a_long_one_is_barred():
         assert {row["severity"] for row in cluster["c"].vipctl("history") if row["subject"] in ("primary", "writers", "db")} == {"info"}
 
         set_roles(cluster, b="primary")
-        stays(lambda: ask_servers(cluster), ("a", "a"), until=lambda: BARS <= list_role_problems(cluster), timeout=60)
+        stays(lambda: ask_servers(cluster), ("a", "a"), until=lambda: BARS <= list_role_problems(cluster))
 
 
 @pytest.mark.release
