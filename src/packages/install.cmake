@@ -37,8 +37,8 @@ foreach(program vipd-web vipd-notify vipd-https vipd-fdstore vipd-units vipd-kub
     install(TARGETS ${program} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/vipd)
   endif()
 endforeach()
-# The daemon finds the arbiters and providers where it finds those programs, so the build directory has them, too.
-foreach(kind arbiter provider)
+# The daemon finds the included programs where it finds those programs, so the build directory has them, too.
+foreach(kind arbiter provider role)
   file(GLOB programs LIST_DIRECTORIES false CONFIGURE_DEPENDS src/programs/${kind}s/*)
   foreach(program ${programs})
     get_filename_component(name ${program} NAME)

@@ -69,6 +69,7 @@ def test_client_header_lists_every_api_operation():
     assert len(named) > 70 and named - told == set()
 
 
-def test_the_review_knows_every_included_provider():
-    listed = re.search(r"INCLUDED_PROVIDERS\[\] = \{(.*?)\}", (TOP / "src/api/review/host_rules.c").read_text(), re.DOTALL).group(1)
-    assert set(re.findall(r'"(.+?)"', listed)) == {path.name for path in (TOP / "src/programs/providers").iterdir() if path.is_file()}
+def test_the_daemon_knows_every_included_program():
+    listed = re.findall(r'\{PURPOSE_(\w+), "(.+?)", "(.+?)"\}', (TOP / "src/base/included_programs.c").read_text())
+    files = [(path.parent.name.removesuffix("s"), path.name) for path in (TOP / "src/programs").glob("*/*") if path.is_file()]
+    assert set(listed) == {(purpose.upper(), name, f"{purpose}-{name}") for purpose, name in files}

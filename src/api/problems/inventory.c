@@ -2,6 +2,7 @@
 
 #include "api/problems/inventory.h"
 #include "api/problems/finding.h"
+#include "base/included_programs.h"
 #include "base/near.h"
 #include "table/target.h"
 
@@ -32,7 +33,7 @@ static bool does_own_node_lack_ebpf(const struct api_daemon *daemon)
     return daemon->fence != NULL && !streq(daemon->fence, "kernel");
 }
 
-static bool get_own_inventory(const struct api_daemon *daemon, enum inventory_list list,
+static bool get_names_on_host(const struct api_daemon *daemon, enum inventory_list list,
                               struct inventory *ret)
 {
     unsigned (*get_names)(const void *, const char **, unsigned) = daemon->list_files;
@@ -63,6 +64,24 @@ static bool get_own_inventory(const struct api_daemon *daemon, enum inventory_li
     return ret->n <= INVENTORY_NAMES_MAX;
 }
 
+/* Each node lists its own role programs, because a node of another version may include other ones. */
+static bool get_own_inventory(const struct api_daemon *daemon, enum inventory_list list,
+                              struct inventory *ret)
+{
+    if (!get_names_on_host(daemon, list, ret)) {
+        return false;
+    }
+    if (list != INVENTORY_CHECK_PROGRAMS) {
+        return true;
+    }
+    FOR_FIRST(program, INCLUDED_PROGRAMS, INCLUDED_PROGRAMS_N) {
+        if (program->purpose == PURPOSE_ROLE && ret->n < LENGTH(ret->names)) {
+            ret->names[ret->n++] = program->name;
+        }
+    }
+    return ret->n <= INVENTORY_NAMES_MAX;
+}
+
 static struct value *map_own_digests(const struct api_daemon *daemon, enum inventory_list list,
                                      struct value_arena *arena)
 {
@@ -70,7 +89,7 @@ static struct value *map_own_digests(const struct api_daemon *daemon, enum inven
     struct value *digests = value_map(arena);
     struct inventory inventory;
 
-    if (daemon->get_digest == NULL || !get_own_inventory(daemon, list, &inventory)) {
+    if (daemon->get_digest == NULL || !get_names_on_host(daemon, list, &inventory)) {
         return digests;
     }
     for (unsigned i = 0; i < inventory.n; i++) {

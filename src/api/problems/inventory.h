@@ -13,7 +13,7 @@ enum inventory_list
 {
     INVENTORY_UNITS = 0,      /* the systemd units that root has permitted */
     INVENTORY_PROGRAMS,       /* the executable files in hooks-dir */
-    INVENTORY_CHECK_PROGRAMS, /* the executable files in checks-dir */
+    INVENTORY_CHECK_PROGRAMS, /* the executable files in checks-dir, and the included role programs */
     INVENTORY_CHECK_FILES,    /* the readable files in checks-dir */
     INVENTORY_INTERFACES,
 };

@@ -6,6 +6,7 @@
 
 #include "api/problems/inventory.h"
 #include "api/review/rules.h"
+#include "base/included_programs.h"
 #include "base/near.h"
 #include "table/arbiter.h"
 #include "table/vip/serving.h"
@@ -35,9 +36,6 @@ static const struct host_need ATTACH_NEED = {VIP_SET_ATTACH, INVENTORY_PROGRAMS,
                                              "can execute the program", INSTALL_PROGRAM};
 static const struct host_need HOOK_NEED = {VIP_SET_HOOKS, INVENTORY_PROGRAMS, ERROR_PROGRAM_NOT_INSTALLED,
                                            "can execute the program", INSTALL_PROGRAM};
-
-/* These attach programs come with vipd, and need not be in hooks-dir. */
-static const char *const INCLUDED_PROVIDERS[] = {"aws-route", "hcloud"};
 
 bool review_is_slot_serving(const struct review *review, int slot)
 {
@@ -124,10 +122,8 @@ static bool review_attach_program(struct review *review, const struct vip_change
     if ((vip->changed & VIP_SET_ATTACH) == 0 || program[0] == '\0') {
         return true;
     }
-    FOR_ALL(included, INCLUDED_PROVIDERS) {
-        if (streq(*included, program)) {
-            return true;
-        }
+    if (included_program_find(PURPOSE_PROVIDER, program) != nullptr) {
+        return true;
     }
     return review_essential_name(review, vip, &ATTACH_NEED, program);
 }
@@ -208,12 +204,6 @@ static bool is_program_on_any_node(const struct review *review, const char *prog
     return false;
 }
 
-/* These programs come with vipd, and need not be in hooks-dir. */
-static bool is_included_arbiter(const char *program)
-{
-    return streq(program, "shared-folder") || streq(program, "etcd");
-}
-
 bool review_arbiter(struct review *review)
 {
     static const struct objection MISTYPED = {
@@ -236,7 +226,8 @@ bool review_arbiter(struct review *review)
         return true;
     }
     const char *keyword = find_mistyped_arbiter_keyword(program);
-    if ((keyword != NULL && streq(keyword, program)) || is_included_arbiter(program) ||
+    if ((keyword != NULL && streq(keyword, program)) ||
+        included_program_find(PURPOSE_ARBITER, program) != nullptr ||
         is_program_on_any_node(review, program)) {
         return true;
     }

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "daemon/programs/hooks.h"
-#include "io/process/program.h"
 
 #define PROGRAM_TIMEOUT_MS 10000
 #define PROGRAM_REFUSES 1 /* the exit status that means "no" */
@@ -66,7 +65,7 @@ static const char *start_query(struct child **ret_child, const struct context *c
     const char *env[N_VARIABLES + 1] = {variables[0], variables[1], variables[2],
                                         variables[3], variables[4], variables[5]};
     struct child_spec spec = {
-        .program = {.path = path, .env = env, .trusted = true, .included_prefix = PROGRAM_ARBITER_PREFIX},
+        .program = {.path = path, .env = env, .trusted = true, .purpose = PURPOSE_ARBITER},
         .timeout_ms = PROGRAM_TIMEOUT_MS};
 
     TEXT_PRINT(variables[0], "VIPD_CLUSTER=%.63s", context->config->cluster);

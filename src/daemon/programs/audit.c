@@ -14,7 +14,6 @@
 #include "base/buffer.h"
 #include "io/control/access.h"
 #include "io/process/child.h"
-#include "io/process/program.h"
 
 #define AUDITED_PROGRAMS_MAX 32
 #define SCAN_INTERVAL_MS 30000
@@ -260,18 +259,18 @@ static void on_verification_process_gone(void *ud)
     program->child = NULL;
 }
 
-/* Returns the prefix of included programs for the purpose that the table gives to `name`, or NULL. */
-static const char *find_included_prefix(const struct table *table, const char *name)
+/* Returns the purpose that the table gives to the program `name` in hooks-dir. */
+static enum program_purpose find_purpose(const struct table *table, const char *name)
 {
     if (streq(table->pair.arbiter, name)) {
-        return PROGRAM_ARBITER_PREFIX;
+        return PURPOSE_ARBITER;
     }
     FOR_USED_VIPS(slot, vip, table) {
         if (streq(vip->settings.attach, name)) {
-            return PROGRAM_PROVIDER_PREFIX;
+            return PURPOSE_PROVIDER;
         }
     }
-    return NULL;
+    return PURPOSE_OTHER;
 }
 
 static void start_verification(const struct context *context, struct audited_program *program)
@@ -282,7 +281,7 @@ static void start_verification(const struct context *context, struct audited_pro
     const struct child_spec spec = {
         .program = {.path = path,
                     .trusted = true,
-                    .included_prefix = find_included_prefix(context->table, program->name),
+                    .purpose = find_purpose(context->table, program->name),
                     .only_if = skip_execution},
         .timeout_ms = SCAN_TIMEOUT_MS,
     };

@@ -19,7 +19,6 @@
 #include "api/vip/hook_event.h"
 #include "base/file.h"
 #include "daemon/timer.h"
-#include "io/process/program.h"
 #include "table/target.h"
 
 #define HOOKS_RUNNING_MAX 16    /* programs at a time */
@@ -223,7 +222,7 @@ static void start(struct hook_job *job)
     job->begun_ms = daemon_now_ms();
     h->n_run++;
     hook_text(&job->event, h->context->name, h->context->config->cluster, &text);
-    const struct child_spec spec = {.program = {.path = path, .trusted = true, .env = text.env, .included_prefix = is_attach(job) ? PROGRAM_PROVIDER_PREFIX : NULL,
+    const struct child_spec spec = {.program = {.path = path, .trusted = true, .env = text.env, .purpose = is_attach(job) ? PURPOSE_PROVIDER : PURPOSE_OTHER,
                                                 .only_if = job->event.cause == HOOK_DRY_RUN ? supports_dry_run : NULL},
                                     .input = text.json,
                                     .input_len = text.json_len,

@@ -616,7 +616,7 @@ static void start_exec_check(struct check_run *run, const struct check_job *job)
     if (job->backend.addr.family != 0) {
         TEXT_PRINT(backend, "VIPD_BACKEND=%s", ENDPOINT_TEXT(&job->backend));
     }
-    start_child(run, job, &(struct launcher_program){.path = path, .trusted = true, .env = env});
+    start_child(run, job, &(struct launcher_program){.path = path, .trusted = true, .env = env, .purpose = PURPOSE_ROLE});
 }
 
 /* ------------------------------------------------------------------ all of them */

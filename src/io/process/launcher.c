@@ -283,7 +283,7 @@ static size_t encode_start_request(struct launcher_request *request, const struc
     request->trusted = program->trusted;
     request->is_helper = program->is_helper;
     request->instead = program->instead;
-    request->included_prefix = program->included_prefix;
+    request->purpose = program->purpose;
     request->only_if = program->only_if;
     return offsetof(struct launcher_request, strings) + strings.used + 1;
 }

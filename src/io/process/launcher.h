@@ -11,6 +11,7 @@
  * limits and OOM score, and no capabilities. It is killed when the launcher exits, and the launcher exits
  * with the daemon. Only the event loop may call these functions. */
 
+#include "base/included_programs.h"
 #include "io/process/handles.h"
 
 #define LAUNCHER_STRINGS_BYTES_MAX 8192 /* total size of a program's path and environment */
@@ -43,9 +44,9 @@ struct launcher_program
     bool trusted;   /* The program is started only if it passes program_verify_trusted(). */
     bool is_helper; /* `path` is only a name, for which the new process calls program_find_helper(). */
 
-    /* NULL, or a string literal that is a prefix for program_find_included(). An included program gets the
-     * variable VIPD_SETTINGS, which is `path` with ".conf". */
-    const char *included_prefix;
+    /* An included program with this purpose runs if nothing exists at `path`. It gets the variable
+     * VIPD_SETTINGS, which names its settings: `path` with ".conf". */
+    enum program_purpose purpose;
 
     /* If this function is not NULL, the new process calls it instead of exec, and exits with its result. */
     int (*instead)(const char *path);

@@ -119,6 +119,23 @@ static void parse_request_environment(struct launcher_request *request, size_t s
     ret_env[n_variables] = NULL;
 }
 
+/* Writes the variable that names the settings of an included program. Exits if they are unsafe or missing. */
+static void make_settings_variable(const struct launcher_request *request, char *ret, size_t size)
+{
+    char message[LAUNCHER_MESSAGE_SIZE];
+    const char *path = ret + strlen(SETTINGS_VARIABLE);
+
+    text_format(ret, size, SETTINGS_VARIABLE "%s.conf", request->strings);
+    /* A role program changes nothing, so it needs no file that permits it. */
+    if (request->purpose == PURPOSE_ROLE && program_is_missing(path)) {
+        text_format(ret, size, SETTINGS_VARIABLE "/dev/null");
+        return;
+    }
+    if (program_verify_settings(path, message, sizeof message) < 0) {
+        report_start_failure_and_exit(request->id, message);
+    }
+}
+
 static _Noreturn void exec_requested_program(struct launcher_request *request, size_t size,
                                              const struct launcher_descriptors *descriptors)
 {
@@ -145,14 +162,10 @@ static _Noreturn void exec_requested_program(struct launcher_request *request, s
     if (request->instead != NULL) {
         _exit(request->instead(path));
     }
-    if (request->included_prefix != NULL &&
-        program_find_included(request->strings, request->included_prefix, helper_path)) {
+    if (program_find_included(request->strings, request->purpose, helper_path)) {
         /* An included program is as trustworthy as the daemon, with which it was installed. */
         path = helper_path;
-        text_format(settings, sizeof settings, SETTINGS_VARIABLE "%s.conf", request->strings);
-        if (program_verify_settings(settings + strlen(SETTINGS_VARIABLE), message, sizeof message) < 0) {
-            report_start_failure_and_exit(request->id, message);
-        }
+        make_settings_variable(request, settings, sizeof settings);
         env[0] = settings;
         n_own_variables = 1;
     } else if (request->trusted && program_verify_trusted(path, message, sizeof message) < 0) {

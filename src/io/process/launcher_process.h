@@ -22,7 +22,7 @@ struct launcher_request
      */
     int (*instead)(const char *path);
     bool (*only_if)(const char *path); /* the condition for exec, or NULL; valid in the launcher, too */
-    const char *included_prefix;       /* a string literal or NULL; valid in the launcher, too */
+    enum program_purpose purpose;
     /* The buffer holds the path and then the environment variables, each ending in a NUL. */
     char strings[LAUNCHER_STRINGS_BYTES_MAX];
 };

@@ -170,6 +170,13 @@ static int verify_path(const char *path, struct stat *ret, char *ret_why, size_t
     return 0;
 }
 
+bool program_is_missing(const char *path)
+{
+    struct stat file;
+
+    return lstat(path, &file) < 0 && errno == ENOENT;
+}
+
 int program_verify_settings(const char *path, char *ret_why, size_t size)
 {
     struct stat file;
@@ -205,16 +212,14 @@ void program_find_helper(const char *name, char ret_path[PATH_MAX])
     }
 }
 
-bool program_find_included(const char *path, const char *prefix, char ret_path[PATH_MAX])
+bool program_find_included(const char *path, enum program_purpose purpose, char ret_path[PATH_MAX])
 {
     const char *slash = strrchr(path, '/');
-    char name[PATH_MAX];
-    struct stat file;
+    const struct included_program *program = slash ? included_program_find(purpose, slash + 1) : nullptr;
 
-    if (slash == NULL || lstat(path, &file) == 0 || errno != ENOENT) {
+    if (program == nullptr || !program_is_missing(path)) {
         return false;
     }
-    text_format(name, sizeof name, "%s%s", prefix, slash + 1);
-    program_find_helper(name, ret_path);
+    program_find_helper(program->file, ret_path);
     return access(ret_path, X_OK) == 0;
 }

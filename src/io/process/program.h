@@ -6,6 +6,7 @@
 #include <limits.h>
 
 #include "base/base.h"
+#include "base/included_programs.h"
 
 /* Verifies that only root or this process's user can modify the program at `path`, and that no other user can
  * redirect the path by replacing one of its directories or symbolic links.
@@ -18,13 +19,12 @@ NODISCARD int program_verify_trusted(const char *path, char *ret_why, size_t siz
  * executable, as after a build, or in ../libexec/vipd. The function may block on a slow file system. */
 void program_find_helper(const char *name, char ret_path[PATH_MAX]);
 
-/* The programs that vipd includes are beside the helper programs. A prefix restricts each to its purpose. */
-#define PROGRAM_ARBITER_PREFIX "arbiter-"
-#define PROGRAM_PROVIDER_PREFIX "provider-"
-
-/* Returns whether nothing exists at `path`, and vipd includes a program of that name and prefix. Its path is
+/* Returns whether nothing exists at `path`, and vipd includes a program of that name and purpose. Its path is
  * then in `ret_path`. The function may block on a slow file system. */
-bool program_find_included(const char *path, const char *prefix, char ret_path[PATH_MAX]);
+bool program_find_included(const char *path, enum program_purpose purpose, char ret_path[PATH_MAX]);
+
+/* Returns whether nothing exists at `path`. The function may block on a slow file system. */
+bool program_is_missing(const char *path);
 
 /* Verifies the settings file of an included program like program_verify_trusted(), because a shell script
  * executes its settings. */

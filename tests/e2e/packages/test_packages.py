@@ -152,6 +152,7 @@ def test_every_package_has_the_folders_of_programs_and_the_exception_for_needres
     assert run_installer(tarball, "--prefix", tmp_path / "usr").returncode == 0
     paths = ["/etc/vipd/checks.d", "/etc/vipd/hooks.d", "/etc/vipd/units.d", "/etc/needrestart/conf.d/vipd.conf"]
     paths += ["/usr/libexec/vipd/arbiter-etcd", "/usr/libexec/vipd/provider-hcloud", "/usr/share/doc/vipd/examples/hcloud"]
+    paths += [f"/usr/libexec/vipd/role-{name}" for name in ("postgresql", "mysql", "redis")]
     for listing in run("dpkg-deb", "--contents", deb), run("rpm", "-qpl", rpm), run("find", tmp_path):
         assert [path for path in paths if path not in listing.stdout] == []
 
