@@ -12,6 +12,7 @@ bootstrap:
     loop_wait: 2
     retry_timeout: 9
     synchronous_mode: true        # A failover loses no acknowledged row.
+    synchronous_node_count: 2     # Either replica can be promoted.
     postgresql:
       use_pg_rewind: true
       parameters: {wal_log_hints: "on"}

@@ -29,7 +29,7 @@ def test_doctor_is_content_and_no_writer_reaches_a_replica(say):
         tour.assert_gone()
     text = " ".join(tour.text.split())
     assert text.count("doctor found no problem (exit code 0)") == 3, tour.text
-    for event in ("Switchover", "Power loss"):
+    for event in ("Switchover", "Switchover back", "Power loss"):
         gap_ms, n_replicas = re.search(rf"{event}, through the VIP pool: nobody could write for (\d+) ms. (\d+) conn", text).groups()
         assert n_replicas == "0", tour.text
         say(f"{event}: {gap_ms} ms")

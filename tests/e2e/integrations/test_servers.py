@@ -145,28 +145,42 @@ def test_samba_serves_a_later_vip_and_its_waiting_client_notices_a_power_loss(cl
     assert run_client(cluster, *smbclient, "ls").returncode == 0
 
 
-def test_vip_follows_the_master_that_sentinel_chooses(cluster, say):
-    a = cluster["a"]
-    for node in cluster:
-        check = node.extra["checks-dir"] / "redis-master"
-        check.write_text(read_block("Redis with Sentinel"))
-        check.chmod(0o755)
+# With this program, the former master passes beside the new one for about ten seconds.
+IGNORES_SENTINEL = "#!/bin/sh\ncase $(redis-cli role) in master*) exit 0 ;; slave*) echo replica ;; esac\nexit 1\n"
+
+
+@pytest.mark.parametrize("program", [pytest.param(None, id="included"), pytest.param(IGNORES_SENTINEL, id="own", marks=pytest.mark.release)])
+def test_vip_follows_sentinel_there_and_back(cluster, program, say):
+    a, b, _ = cluster
+    for node in a, b:
+        if program is not None:
+            (node.extra["checks-dir"] / "redis").write_text(program)
+            (node.extra["checks-dir"] / "redis").chmod(0o755)
         common = f'bind * -::*\nprotected-mode no\ndir {node.folder}\n'
         replication = "" if node is a else f"replicaof {a.ip4} 6379\n"
         (node.folder / "redis.conf").write_text(f'{common}{replication}save ""\nrepl-diskless-sync-delay 0\n')
         (node.folder / "sentinel.conf").write_text(f"{common}sentinel monitor mymaster {a.ip4} 6379 2\n")
         start(cluster, node.netns, f"redis-{node.name}", "redis-server", node.folder / "redis.conf")
-    wait_until(lambda: a.exec("redis-cli", "info", "replication", check=False).stdout.count("state=online") == 2, "two replicas")
-    for node in cluster:
+    wait_until(lambda: "state=online" in a.exec("redis-cli", "info", "replication", check=False).stdout, "b replicates")
+    for node in a, b:
         start(cluster, node.netns, f"sentinel-{node.name}", "redis-server", node.folder / "sentinel.conf", "--sentinel")
-    a.vipctl("check", "add", "master", "--exec", "redis-master", "--role", "--every", "1s", "--fall", "2", "--rise", "1")
-    a.vipctl("vip", "add", f"{VIP}/16", "--name", "redis", "--require", "master")
-    wait_until(lambda: cluster.owner("redis") is a, "the VIP is on the master")
-    wait_until(lambda: a.vipctl_raw("doctor").returncode == DONE, "doctor finds no problem", every=0.2)
+    add_check, add_address = (line.split()[1:] for line in read_block("Redis with Sentinel").splitlines())
+    a.vipctl(*add_check)
+    a.vipctl(*add_address, "--nodes", "a,b")
 
-    wait_until(lambda: a.exec("redis-cli", "-p", "26379", "sentinel", "failover", "mymaster").stdout == "OK\n", "a failover")
-    begun = time.monotonic()
-    (owner,) = cluster.wait_held("redis", but=["a"])
-    say(f"the VIP followed SENTINEL FAILOVER after {time.monotonic() - begun:.1f} s")
-    assert run_client(cluster, "redis-cli", "-h", VIP, "set", "key", "value").stdout == "OK\n"
-    assert owner.exec("redis-cli", "get", "key").stdout == "value\n"
+    def wait_for_master(master, replica):
+        wanted = {master.name: "primary", replica.name: "replica"}.items()
+        wait_until(lambda: wanted <= a.vipctl("check", "show", "master")["roles"].items(), f"only {master.name} is a master", every=0.5)
+        wait_until(lambda: cluster.owner("redis") is master, "the VIP is on the master", every=0.1)
+        wait_until(lambda: a.vipctl_raw("doctor").returncode == DONE, "doctor finds no problem", every=0.2)
+
+    wait_for_master(a, b)
+    for old, new in (a, b), (b, a):
+        fail_over = ("redis-cli", "-p", "26379", "sentinel", "failover", "mymaster")
+        wait_until(lambda: old.exec(*fail_over, check=False).stdout == "OK\n", "a failover", every=0.2)
+        begun = time.monotonic()
+        wait_until(lambda: cluster.owner("redis") is new, "the VIP follows", every=0.1)
+        say(f"the VIP followed SENTINEL FAILOVER after {time.monotonic() - begun:.1f} s")
+        wait_until(lambda: run_client(cluster, "redis-cli", "-h", VIP, "set", "key", new.name).stdout == "OK\n", "a client writes")
+        assert new.exec("redis-cli", "get", "key").stdout == f"{new.name}\n"
+        wait_for_master(new, old)
