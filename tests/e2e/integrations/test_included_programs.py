@@ -59,7 +59,7 @@ def test_included_role_program_needs_no_file_but_refuses_unsafe_settings_and_a_u
         cluster.add_vip(cluster.vip4(0), "--name", "db")
         node.vipctl("check", "add", "misspelt", "--exec", "rediss", "--role")
         eventually(lambda: node.vipctl_raw("vip", "set", "db", "--require", "misspelt", "--dry-run").returncode, UNSAFE)
-        node.vipctl("check", "add", "master", "--exec", "redis", "--role", "--every", "200ms", "--time", "10s")
+        node.vipctl("check", "add", "master", "--exec", "redis", "--role", "--every", "1s", "--fall", "1")
         node.vipctl("vip", "set", "db", "--require", "master")
         wait_for_output("6379: Connection refused")
 

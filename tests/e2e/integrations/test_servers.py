@@ -149,7 +149,7 @@ def test_samba_serves_a_later_vip_and_its_waiting_client_notices_a_power_loss(cl
 IGNORES_SENTINEL = "#!/bin/sh\ncase $(redis-cli role) in master*) exit 0 ;; slave*) echo replica ;; esac\nexit 1\n"
 
 
-@pytest.mark.parametrize("program", [pytest.param(None, id="included"), pytest.param(IGNORES_SENTINEL, id="own", marks=pytest.mark.release)])
+@pytest.mark.parametrize("program", [None, pytest.param(IGNORES_SENTINEL, marks=pytest.mark.release)], ids=["included", "own"])
 def test_vip_follows_sentinel_there_and_back(cluster, program, say):
     a, b, _ = cluster
     for node in a, b:
