@@ -174,17 +174,26 @@ class DatabaseSite:
     def _show(self, kind, name):
         return eventually(lambda: control.ask(self.cluster.any().control, f"{kind}.show", {"name": name}), what=f"vipd shows {name}")
 
+    def _show_backend(self, server):
+        return next(row for row in self._show("service", "writers")["backends"] if row["address"] == server.address)
+
     def _is_barred(self, server):
         if self.plan.entrance == "vip":
             return server.name in self._show("check", "primary")["barred"]
-        backends = self._show("service", "writers")["backends"]
-        return any(row["address"] == server.address and row["cause"] == "role-barred" for row in backends)
+        return self._show_backend(server)["cause"] == "role-barred"
+
+    def _passes_check(self, server):
+        if self.plan.entrance == "vip":
+            return self._show("check", "primary")["roles"][server.name] == "primary"
+        return self._show_backend(server)["state"] == "up"
 
     def _is_serving(self):
         return eventually(lambda: self.cluster.vip("db"), what="vipd lists the VIP")["serving"]
 
     def _settle(self):
         self.cluster.wait_formed()
+        # A primary whose host has failed keeps its VIP through an overload only once it has passed the check again.
+        wait_until(lambda: self._passes_check(self.primary), f"{self.primary.name} passes the check", every=0.1)
         wait_until(self._is_serving, "vipd says that the VIP serves", every=0.1)
         self.writer.wait_served_by(self.primary)
         for replica in self.replicas:

@@ -105,7 +105,7 @@ def execute(connection, sql):
 
 @contextlib.contextmanager
 def prepared_postgresql():
-    """Yields a small data directory to copy. It has the table `ledger`, and the ordinary users vipd, writer and guarded."""
+    """Yields a small data directory to copy, with the table `ledger`, the user vipd of the recipe, and the users writer and guarded."""
     with open_folder() as folder, Postgresql(folder / "template") as server:
         options = ("--no-sync", "--wal-segsize", "1", "--locale", "C", "--auth", "trust")
         run(*AS_POSTGRES, find_postgresql_program("initdb"), "-D", server.data, *options, cwd="/")
@@ -113,7 +113,7 @@ def prepared_postgresql():
         rules = ["host all guarded all scram-sha-256", "local all,replication all trust", "host all,replication all all trust"]
         (server.data / "pg_hba.conf").write_text("\n".join(rules) + "\n")
         server.start()
-        server.query(f"create user vipd; create user writer; create user guarded password '{PASSWORD}'")
+        server.query(f"create user vipd in role pg_read_all_stats; create user writer; create user guarded password '{PASSWORD}'")
         server.query("create table ledger (row int); grant insert on ledger to writer; update pg_database set datistemplate = false")
         for name in "template0", "template1":
             server.query(f"drop database {name}")

@@ -77,8 +77,16 @@ def test_postgresql(folder):
 
         b.clone(a)
         b.start()
+        a.query("insert into ledger values (0)")
         b.wait_for_replay(a)
-        assert ask(b) == "replica"
+        assert ask(b) == ask(b, user="writer") == "replica"
+
+        b.stop()
+        b.start()  # The idle primary has nothing new for it.
+        wait_until(lambda: b.query("select latest_end_lsn is not null from pg_stat_wal_receiver") == [True], "the standby streams")
+        assert ask(b) == "replica" and ask(b, user="writer") != "down"
+        a.query("insert into ledger values (0)")
+        b.wait_for_replay(a)
         a.crash()
         assert (ask(a), ask(b)) == ("down", "replica")
 
@@ -95,7 +103,7 @@ def test_postgresql(folder):
         a.follow(b)
         a.start()
         wait_until(lambda: "forked off" in a.log.read_text(), "the former primary has tried to stream")
-        assert ask(a) == "down"
+        assert ask(a) == "down" and ask(a, user="writer") != "replica"
         a.stop()
 
         a.clone(b)
