@@ -242,7 +242,7 @@ evened() {
 is_of_here() { grep -qsxF "CMAKE_HOME_DIRECTORY:INTERNAL=$top" "$top/build/release/CMakeCache.txt"; }
 
 # take FOLDER: the programs of a build. `vipctl web` looks for its own beside it.
-take() { cp "$1/vipd" "$1/vipctl" "$1/vipd-web" "$1/vipd-notify" "$1/vipd-https" "$1/vipd-units" "$1/role-postgresql" "$folder/bin/"; }
+take() { cp "$1/vipd" "$1/vipctl" "$1/vipd-web" "$1/vipd-notify" "$1/vipd-https" "$1/vipd-units" "$folder/bin/"; }
 
 # Brings build/release up to date.
 build_programs() {
@@ -280,7 +280,7 @@ build() {
     if [ ! -e "$top/CMakeLists.txt" ]; then
         require_packages "$@"
         mkdir "$folder/bin"
-        cp "$(command -v vipd)" "$(command -v vipctl)" "$(dirname "$(command -v vipctl)")/../libexec/vipd/"{vipd-{web,notify,https,units},role-postgresql} "$folder/bin/"
+        cp "$(command -v vipd)" "$(command -v vipctl)" "$(dirname "$(command -v vipctl)")/../libexec/vipd/vipd-"{web,notify,https,units} "$folder/bin/"
         return
     fi
     [ -n "${VIPD_BIN:-}${TOUR_IN_USER_NAMESPACE:-}" ] || "$top/tests/install" build

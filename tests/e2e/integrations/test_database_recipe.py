@@ -2,11 +2,12 @@
 
 import contextlib
 import re
+import shutil
 import textwrap
 
 import pytest
 
-from cluster import CALM, PATIENCE_S, TOP, wait_until
+from cluster import BIN, CALM, PATIENCE_S, TOP, wait_until
 from database_stories import VIP, Writer
 from debian_servers import Postgresql, add_user
 from systemd_hosts import systemd_hosts
@@ -39,6 +40,8 @@ def boot_hosts(names):
         if "w" in hosts:
             hosts["w"].write("/etc/vipd/vipd.yaml", hosts["w"].path("/etc/vipd/vipd.yaml").read_text() + "witness: true\n")
         for host in hosts.values():
+            for program in BIN.glob("role-*"):
+                shutil.copy(program, host.path("/opt/vipd/libexec/vipd"))
             host.power_on()
         for host in hosts.values():
             host.wait_booted()
