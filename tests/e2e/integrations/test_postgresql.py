@@ -7,8 +7,8 @@ from database_stories import Plan, Timing, draw_plan, play_plan
 from databases import prepared_postgresql
 from seeds import RUN_SEED
 
-# A run that times out says `unknown`, which takes nothing away, so a slow machine needs no longer timeout.
-BRISK = Timing(CALM, ("--every", "1s", "--fall", "2", "--rise", "1"), notice_s=2.5)
+# A run that times out says `unknown`, which takes nothing away, so a slow machine only delays a story.
+BRISK = Timing(CALM, ("--every", "2s", "--time", "2s", "--fall", "1", "--rise", "1"), notice_s=3)
 AS_IN_THE_RECIPE = Timing(None, ("--every", "1s"), notice_s=5)
 CI_SEEDS = [7, 10, 13, 39, 59]
 
