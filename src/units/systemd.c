@@ -7,6 +7,7 @@
 
 #include "base/buffer.h"
 #include "base/heap.h"
+#include "units/container_client.h"
 
 #define PRIVATE_SOCKET "unix:path=/run/systemd/private"
 #define DESTINATION "org.freedesktop.systemd1"
@@ -426,20 +427,6 @@ static int kill_if_stopping_server(sd_bus *bus, const char *name)
     return kill_service(bus, name, path);
 }
 
-/* Returns whether the command line is that of a program that only controls a container. */
-static bool is_container_client(const char *command_line)
-{
-    static const char *const CLIENTS[] = {"docker", "docker-compose", "podman", "nerdctl"};
-    const char *program = FORMAT_TEMP("%.*s", (int)strcspn(command_line, " "), command_line);
-
-    FOR_ALL(client, CLIENTS) {
-        if (streq(basename(program), *client)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Returns 1 if one of the service's processes is a container's client, 0 if none is, or -errno. */
 static int runs_container_client(sd_bus *bus, const char *path)
 {
@@ -459,7 +446,7 @@ static int runs_container_client(sd_bus *bus, const char *path)
         if (n_read <= 0) {
             return n_read;
         }
-        if (is_container_client(command_line)) {
+        if (container_client_matches(command_line)) {
             return 1;
         }
     }

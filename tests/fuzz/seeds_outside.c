@@ -26,6 +26,9 @@ static void seed_unit_message(void)
     };
 
     seed("unit_message", "orders", &ORDERS, unit_message_get_size(&ORDERS));
+
+    static const char COMMAND_LINE[] = "python3.11 -W ignore \"/opt/my tools/docker-compose\" up";
+    seed("unit_message", "command-line", COMMAND_LINE, strlen(COMMAND_LINE));
 }
 
 /* ------------------------------------------------------------------ control */

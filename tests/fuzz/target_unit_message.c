@@ -1,10 +1,13 @@
 /* Fuzzes the validation of the messages that vipd-units receives from the daemon (base/unit_message.h), and
- * the parser for a VIP's list of systemd units (table/vip/units.h). */
+ * the parser for a VIP's list of systemd units (table/vip/units.h). It also fuzzes the parser for the command
+ * lines of a unit's processes (units/container_client.h). */
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "fuzz.h"
 #include "table/vip/units.h"
+#include "units/container_client.h"
 
 /* Checks that a unit's name is safe as a file name. vipd-units runs as root and builds paths from these
  * names, so no name may lead out of its directory. */
@@ -44,11 +47,23 @@ static void fuzz_unit_list(const uint8_t *data, size_t size)
     }
 }
 
+static void fuzz_command_line(const uint8_t *data, size_t size)
+{
+    char *command_line = strndup((const char *)data, size);
+
+    FUZZ_CHECK(command_line != nullptr);
+    if (container_client_matches(command_line)) {
+        FUZZ_CHECK(strlen(command_line) >= strlen("docker"));
+    }
+    free(command_line);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size > 0) {
         fuzz_unit_message(data, size);
         fuzz_unit_list(data, size);
+        fuzz_command_line(data, size);
     }
     return 0;
 }
