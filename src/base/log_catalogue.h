@@ -129,6 +129,7 @@ X(SUPERSEDED, LOG_WARN, "another node took over without the last entries of this
 X(SPLIT_BRAIN, LOG_ERROR, "split brain: both nodes of the pair took over, and may have held the same VIPs", "the node that yields saves its cluster configuration in its data directory; compare it with vipctl diff --prune -f FILE")
 X(UNIT_START, LOG_NOTE, "starting a systemd unit that follows a VIP", "")
 X(UNIT_STOP, LOG_NOTE, "stopping a systemd unit that follows a VIP", "")
+X(UNIT_SUSPEND, LOG_NOTE, "this node has no lease, so a systemd unit that follows a VIP is suspended, or ended if that is not possible", "journalctl -u vipd-units")
 X(UNIT_FAILED, LOG_WARN, "a systemd unit that follows a VIP is not running; if possible, the VIP moves to a node where the unit has not failed", "systemctl status UNIT; vipctl doctor")
 X(UNIT_KILL, LOG_WARN, "the systemd units of a VIP have failed a health check and do not stop, so they are killed", "if the application needs more time to stop, raise the setting unit-kill-after")
 X(UNIT_STUCK, LOG_ERROR, "the systemd units of a VIP did not stop in time, and another node may now start them too", "run systemctl list-jobs; kill the units' processes, or power this host off")

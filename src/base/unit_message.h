@@ -34,7 +34,7 @@ enum unit_state
     UNIT_STATE_STOPPED,
     UNIT_STATE_STARTING,
     UNIT_STATE_ACTIVE,
-    UNIT_STATE_STOPPING,
+    UNIT_STATE_STOPPING,    /* This includes a suspended unit. */
     UNIT_STATE_FAILED,      /* The unit was ordered to run, and has ended or could not be started. */
     UNIT_STATE_MISSING,     /* systemd cannot load the unit, or the unit is masked. */
     UNIT_STATE_FORBIDDEN,   /* The unit has no permit file in UNITS_PERMIT_DIR. */
@@ -46,7 +46,16 @@ struct unit_item
 {
     char name[UNIT_NAME_SIZE];
     uint8_t order; /* enum unit_order; used in requests */
-    uint8_t state; /* enum unit_state; used in replies */
+    union
+    {
+        uint8_t state; /* enum unit_state; used in replies */
+        /*
+         * In a request, 1 means that the unit is suspended instead of killed at the end of the lease, or at
+         * once with UNIT_ORDER_STOP, and that UNIT_ORDER_RUN continues it. With 0, a suspended unit is
+         * killed. A vipd-units that ignores this field kills the unit, which is safe too.
+         */
+        uint8_t may_continue;
+    };
     union
     {
         uint8_t is_enabled; /* 1 if systemd starts the unit at boot; used in replies */

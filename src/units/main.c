@@ -1,7 +1,7 @@
 /*
- * vipd-units starts and stops systemd units for the daemon, and kills them when the daemon's lease ends
- * (docs/design/units.md). It is the only part of vipd that runs as root, and lets the daemon control only the
- * units that have a file in UNITS_PERMIT_DIR.
+ * vipd-units starts and stops systemd units for the daemon, and suspends or kills them when the daemon's
+ * lease ends (docs/design/units.md). It is the only part of vipd that runs as root, and lets the daemon
+ * control only the units that have a file in UNITS_PERMIT_DIR.
  *
  * systemd starts vipd-units by socket activation. The process exits when no daemon is connected and no unit
  * is left to stop. If it ends in any other way than by a restart, systemd runs `vipd-units --kill-all`.
@@ -46,10 +46,20 @@
 /* A lease that is valid at a restart lasts at least this long, because the daemon must first reconnect. */
 #define RESTART_LEASE_NS (2000 * NS_PER_MS)
 
+/* A suspended unit is killed after this time, because it may hold locks that the next owner needs. */
+#define SUSPENSION_MAX_MS 10000
+
 #define NO_DEADLINE UINT64_MAX
 
 /* Units that the daemon no longer lists stay in the table until they have stopped. */
 #define TABLE_SIZE (2 * UNITS_MAX)
+
+struct suspension
+{
+    bool is_active;      /* Processes of the unit may have got SIGSTOP. */
+    uint64_t kill_ns;    /* when they are killed; 0 if they must never continue */
+    uint64_t changed_us; /* see systemd_suspend_unit() */
+};
 
 struct unit
 {
@@ -67,7 +77,10 @@ struct unit
     bool is_stop_queued;
     bool must_kill; /* The daemon has asked to kill the unit if it is still stopping. */
     bool is_killed;
-    bool is_expired; /* The unit has been killed at its deadline. */
+    bool is_expired;   /* The unit has been killed at its deadline. */
+    bool may_continue; /* see struct unit_item */
+    bool awaits_stop;  /* The unit was killed in a suspension, and must stop before its next start. */
+    struct suspension suspension;
     struct crash_loop crash_loop;
 };
 
@@ -137,6 +150,13 @@ static void remove_unit_started_file(struct unit *unit)
 
 /* ---------------------------------------------------------------- Exchanging messages with the daemon */
 
+/* A later message cannot save a suspended unit, because another node may have run it in between. */
+static void forbid_continuation(struct unit *unit)
+{
+    unit->may_continue = false;
+    unit->suspension.kill_ns = 0;
+}
+
 static void store_unit_request(struct server *server, const struct unit_item *item, uint64_t lease_end_ns)
 {
     struct unit *unit = find_unit(server, item->name);
@@ -156,6 +176,11 @@ static void store_unit_request(struct server *server, const struct unit_item *it
         unit->refresh_ns = 0;
     }
     unit->is_listed = true;
+    if (item->may_continue != 0) {
+        unit->may_continue = true;
+    } else {
+        forbid_continuation(unit);
+    }
     unit->must_kill = unit->order == UNIT_ORDER_STOP && item->must_kill != 0;
     switch (unit->order) {
     case UNIT_ORDER_KEEP:
@@ -186,12 +211,14 @@ static void lift_deadlines_of_unlisted_units(struct server *server)
     FOR_FIRST(unit, server->units, server->n_units) {
         if (!unit->is_listed) {
             unit->deadline_ns = NO_DEADLINE;
+            forbid_continuation(unit);
         }
     }
 }
 
 /* Closes the connection to the daemon. The started units keep running until the daemon's lease ends, or
- * longer if a restarted daemon renews the lease. */
+ * longer if a restarted daemon renews the lease. Only the daemon that is gone could continue a suspended
+ * unit. */
 static void close_daemon_connection(struct server *server)
 {
     if (server->client >= 0) {
@@ -200,6 +227,9 @@ static void close_daemon_connection(struct server *server)
     server->client = -1;
     server->generation = 0;
     server->last_reply.version = 0;
+    FOR_FIRST(unit, server->units, server->n_units) {
+        forbid_continuation(unit);
+    }
     mark_all_units_unrequested(server);
 }
 
@@ -315,10 +345,45 @@ static int start_unit_once(struct server *server, struct unit *unit)
     return 0;
 }
 
-/* Returns when the unit must be killed, or NO_DEADLINE. */
-static uint64_t get_kill_time_ns(const struct unit *unit)
+static bool may_suspend(const struct unit *unit)
 {
+    return unit->may_continue && unit->is_start_queued && !unit->suspension.is_active;
+}
+
+/* Returns when the unit must be suspended or killed, or NO_DEADLINE. */
+static uint64_t get_halt_time_ns(const struct unit *unit)
+{
+    if (unit->suspension.is_active) {
+        return unit->suspension.kill_ns;
+    }
+    if (may_suspend(unit) && unit->order == UNIT_ORDER_STOP) {
+        return 0;
+    }
     return unit->is_recorded && !unit->is_expired ? unit->deadline_ns : NO_DEADLINE;
+}
+
+/* Returns whether the unit has been suspended. If not, the caller must kill it. */
+static bool try_to_suspend_unit(struct server *server, struct unit *unit, uint64_t now_ns)
+{
+    uint64_t changed_us = 0;
+
+    if (!may_suspend(unit) || connect_to_systemd(server) < 0) {
+        return false;
+    }
+    int is_suspended = systemd_suspend_unit(server->bus, unit->name, &changed_us);
+    if (is_suspended == 0) {
+        return false;
+    }
+    if (is_suspended < 0) {
+        fprintf(stderr, "%s cannot be suspended: %s\n", unit->name, strerror(-is_suspended));
+        unit->suspension = (struct suspension){.is_active = true};
+        return false;
+    }
+    fprintf(stderr, "suspending %s: the lease has ended\n", unit->name);
+    unit->suspension = (struct suspension){
+        .is_active = true, .kill_ns = now_ns + SUSPENSION_MAX_MS * NS_PER_MS, .changed_us = changed_us};
+    unit->refresh_ns = 0;
+    return true;
 }
 
 static int kill_and_stop_unit(struct server *server, const struct unit *unit)
@@ -335,11 +400,11 @@ static int kill_and_stop_unit(struct server *server, const struct unit *unit)
     return systemd_stop_unit(server->bus, unit->name);
 }
 
-/* Kills the units whose deadline has passed. After an error, the next call tries again. */
-static void kill_expired_units(struct server *server, uint64_t now_ns)
+/* Suspends or kills the units whose time has come. After an error, the next call tries again. */
+static void halt_expired_units(struct server *server, uint64_t now_ns)
 {
     FOR_FIRST(unit, server->units, server->n_units) {
-        if (now_ns < get_kill_time_ns(unit)) {
+        if (now_ns < get_halt_time_ns(unit) || try_to_suspend_unit(server, unit, now_ns)) {
             continue;
         }
         int err = kill_and_stop_unit(server, unit);
@@ -347,6 +412,8 @@ static void kill_expired_units(struct server *server, uint64_t now_ns)
             fprintf(stderr, "%s cannot be killed now: %s\n", unit->name, strerror(-err));
             return;
         }
+        unit->awaits_stop |= unit->suspension.is_active;
+        unit->suspension = (struct suspension){0};
         unit->is_expired = true;
         unit->is_start_queued = false;
         unit->is_stop_queued = true;
@@ -456,6 +523,7 @@ static int reconcile_unit(struct server *server, struct unit *unit, bool has_lea
         unit->is_stop_queued = false;
         if (!has_lease) {
             remove_unit_started_file(unit);
+            unit->awaits_stop = false;
         }
         return 0;
     }
@@ -466,15 +534,62 @@ static int reconcile_unit(struct server *server, struct unit *unit, bool has_lea
     return 0;
 }
 
+/* Continues a suspended unit if it has a lease again, or makes its kill due if systemd has touched it.
+ * Returns 0 or -errno. */
+static int reconcile_suspended_unit(struct server *server, struct unit *unit)
+{
+    int err = connect_to_systemd(server);
+    if (err < 0) {
+        return err;
+    }
+    int is_disturbed = systemd_is_unit_disturbed(server->bus, unit->name, unit->suspension.changed_us);
+    if (is_disturbed < 0) {
+        return is_disturbed;
+    }
+    if (is_disturbed == 1) {
+        forbid_continuation(unit);
+        return 0;
+    }
+    if (get_now_ns() >= MIN(unit->lease_end_ns, unit->suspension.kill_ns)) {
+        return 0;
+    }
+    fprintf(stderr, "continuing %s: no other node has run it\n", unit->name);
+    err = systemd_continue_unit(server->bus, unit->name);
+    if (err < 0) {
+        forbid_continuation(unit);
+        return err;
+    }
+    unit->suspension = (struct suspension){0};
+    return 0;
+}
+
+static void reconcile_suspended_unit_if_due(struct server *server, struct unit *unit, uint64_t now_ns)
+{
+    unit->state = UNIT_STATE_STOPPING;
+    if (now_ns < unit->refresh_ns && now_ns >= unit->lease_end_ns) {
+        return;
+    }
+    int err = reconcile_suspended_unit(server, unit);
+    if (err < 0) {
+        fprintf(stderr, "%s cannot be controlled now: %s\n", unit->name, strerror(-err));
+    }
+    unit->refresh_ns = unit->suspension.is_active ? now_ns + RETRY_NS : 0;
+    halt_expired_units(server, now_ns);
+}
+
 static void reconcile_unit_if_due(struct server *server, struct unit *unit)
 {
     /* The calls to systemd for other units may have taken long. So the daemon's messages are read again, in
      * case one of them renews the lease. */
     uint64_t now_ns = get_now_ns();
     accept_daemon_and_receive_requests(server);
-    kill_expired_units(server, now_ns);
+    halt_expired_units(server, now_ns);
+    if (unit->suspension.is_active) {
+        reconcile_suspended_unit_if_due(server, unit, now_ns);
+        return;
+    }
 
-    bool has_lease = now_ns < unit->lease_end_ns;
+    bool has_lease = now_ns < unit->lease_end_ns && !unit->awaits_stop;
     bool has_lease_ended = unit->is_start_queued && !has_lease;
     bool has_lease_begun =
         has_lease && (unit->state == UNIT_STATE_STOPPED || unit->state == UNIT_STATE_STOPPING);
@@ -515,7 +630,8 @@ static int write_handover_file(const struct server *server)
                                    .lease_end_ns = now_ns + RESTART_LEASE_NS};
 
     FOR_FIRST(unit, server->units, server->n_units) {
-        if (!unit->is_recorded || now_ns >= unit->deadline_ns || message.n_items == UNITS_MAX) {
+        bool must_end = now_ns >= unit->deadline_ns || unit->suspension.is_active || unit->awaits_stop;
+        if (!unit->is_recorded || must_end || message.n_items == UNITS_MAX) {
             continue;
         }
         struct unit_item *item = &message.items[message.n_items];
@@ -562,7 +678,8 @@ static int adopt_started_units(struct server *server)
             continue;
         }
         TEXT_COPY(item.name, entry->d_name);
-        if (find_unit(server, item.name) == NULL) {
+        bool is_handed_over = find_unit(server, item.name) != nullptr;
+        if (!is_handed_over) {
             item.order = UNIT_ORDER_STOP;
             item.has_deadline = 1;
         }
@@ -571,6 +688,7 @@ static int adopt_started_units(struct server *server)
         if (unit != NULL) {
             unit->is_recorded = true;
             unit->is_start_queued = unit->lease_end_ns != 0;
+            unit->suspension.is_active = !is_handed_over; /* It may be suspended, so no new lease saves it. */
         }
     }
     closedir(dir);
@@ -620,6 +738,8 @@ static void exit_if_restarted(struct server *server)
         return;
     }
     receive_daemon_messages(server);
+    close_daemon_connection(server);
+    halt_expired_units(server, get_now_ns());
     int err = write_handover_file(server);
     if (err < 0) {
         fprintf(stderr, "cannot write " HANDOVER_PATH ", so the units may stop: %s\n", strerror(-err));
@@ -660,12 +780,12 @@ static void wait_for_message_or_deadline(struct server *server)
     for (unsigned i = 0; i < server->n_units; i++) {
         const struct unit *unit = &server->units[i];
         due_ns = MIN(due_ns, unit->refresh_ns);
-        if (now_ns < get_kill_time_ns(unit)) {
-            due_ns = MIN(due_ns, get_kill_time_ns(unit));
+        if (now_ns < get_halt_time_ns(unit)) {
+            due_ns = MIN(due_ns, get_halt_time_ns(unit));
         } else {
             due_ns = MIN(due_ns, now_ns + KILL_RETRY_NS);
         }
-        if (unit->is_start_queued) {
+        if (unit->is_start_queued && !unit->suspension.is_active) {
             due_ns = MIN(due_ns, unit->lease_end_ns);
         }
     }

@@ -354,11 +354,19 @@ int systemd_stop_unit(sd_bus *bus, const char *name)
     return queue_unit_job(bus, "StopUnit", name);
 }
 
-/* `whom` is "all", "main" or "control". A refusal is no error: the processes may just have ended. */
+/* `whom` is "all", "main" or "control". Returns 0 or -errno. */
+static int send_signal(sd_bus *bus, const char *path, const char *whom, int number)
+{
+    int err = sd_bus_call_method(bus, DESTINATION, path, UNIT_INTERFACE, "Kill", nullptr, nullptr, "si", whom,
+                                 number);
+
+    return MIN(err, 0);
+}
+
+/* A refusal is no error: the processes may just have ended. */
 static int send_sigkill(sd_bus *bus, const char *path, const char *whom)
 {
-    int err =
-        sd_bus_call_method(bus, DESTINATION, path, UNIT_INTERFACE, "Kill", NULL, NULL, "si", whom, SIGKILL);
+    int err = send_signal(bus, path, whom, SIGKILL);
 
     if (err == -ETIMEDOUT || (err < 0 && sd_bus_is_open(bus) <= 0)) {
         return err;
@@ -526,4 +534,101 @@ int systemd_kill_stopping_unit(sd_bus *bus, const char *name)
 int systemd_kill_unit_at_once(sd_bus *bus, const char *name)
 {
     return kill_unit_and_parts(bus, name, kill_if_working_service);
+}
+
+static int get_change_time(sd_bus *bus, const char *path, uint64_t *ret_us)
+{
+    int err = sd_bus_get_property_trivial(bus, DESTINATION, path, UNIT_INTERFACE,
+                                          "StateChangeTimestampMonotonic", nullptr, 't', ret_us);
+
+    return MIN(err, 0);
+}
+
+/* Returns 1 if SIGSTOP would halt all work of the service until SIGCONT, 0 if not, or -errno. */
+static int can_suspend_service(sd_bus *bus, const char *path)
+{
+    char sub_state[STATE_SIZE];
+    uint32_t job = 0;
+    uint64_t watchdog_us = 0;
+
+    int err = get_state_property(bus, path, "SubState", sub_state);
+    if (err < 0) {
+        return err;
+    }
+    if (!streq(sub_state, "running")) {
+        return 0; /* The service is starting, reloading or stopping, or it is a one-shot service. */
+    }
+    err = get_job_id(bus, path, &job);
+    if (err < 0) {
+        return err;
+    }
+    err = sd_bus_get_property_trivial(bus, DESTINATION, path, SERVICE_INTERFACE, "WatchdogUSec", nullptr, 't',
+                                      &watchdog_us);
+    if (err < 0) {
+        return err;
+    }
+    /* For a job or a watchdog, systemd sends SIGCONT, and may start the service again. */
+    if (job != 0 || (watchdog_us != 0 && watchdog_us != UINT64_MAX)) {
+        return 0;
+    }
+    return runs_container_client(bus, path) == 0;
+}
+
+int systemd_suspend_unit(sd_bus *bus, const char *name, uint64_t *ret_changed_us)
+{
+    AUTO_FREE char *path = nullptr;
+
+    if (!has_type(name, ".service")) {
+        return 0;
+    }
+    int err = sd_bus_path_encode(UNIT_PATH_PREFIX, name, &path);
+    if (err < 0) {
+        return err;
+    }
+    /* The time is read first, so that it also reveals a change between the following calls. */
+    err = get_change_time(bus, path, ret_changed_us);
+    if (err < 0) {
+        return err;
+    }
+    int can_suspend = can_suspend_service(bus, path);
+    if (can_suspend <= 0) {
+        return can_suspend;
+    }
+    err = send_signal(bus, path, "all", SIGSTOP);
+    if (err < 0) {
+        return err;
+    }
+    return 1;
+}
+
+int systemd_is_unit_disturbed(sd_bus *bus, const char *name, uint64_t changed_us)
+{
+    AUTO_FREE char *path = nullptr;
+    uint32_t job = 0;
+    uint64_t last_changed_us = 0;
+
+    int err = sd_bus_path_encode(UNIT_PATH_PREFIX, name, &path);
+    if (err < 0) {
+        return err;
+    }
+    err = get_job_id(bus, path, &job);
+    if (err < 0) {
+        return err;
+    }
+    err = get_change_time(bus, path, &last_changed_us);
+    if (err < 0) {
+        return err;
+    }
+    return job != 0 || last_changed_us != changed_us;
+}
+
+int systemd_continue_unit(sd_bus *bus, const char *name)
+{
+    AUTO_FREE char *path = nullptr;
+
+    int err = sd_bus_path_encode(UNIT_PATH_PREFIX, name, &path);
+    if (err < 0) {
+        return err;
+    }
+    return send_signal(bus, path, "all", SIGCONT);
 }

@@ -75,4 +75,17 @@ NODISCARD int systemd_kill_stopping_unit(struct sd_bus *bus, const char *name);
  */
 NODISCARD int systemd_kill_unit_at_once(struct sd_bus *bus, const char *name);
 
+/*
+ * Sends SIGSTOP to all processes of a running service, and stores the time of its last change of state.
+ * Returns 1 if it has done so, and 0 if the unit cannot be suspended. After -errno, some of the processes may
+ * be stopped.
+ */
+NODISCARD int systemd_suspend_unit(struct sd_bus *bus, const char *name, uint64_t *ret_changed_us);
+
+/* Returns 1 if a suspended unit has got a job or has changed its state, 0 if not, or -errno. */
+NODISCARD int systemd_is_unit_disturbed(struct sd_bus *bus, const char *name, uint64_t changed_us);
+
+/* Sends SIGCONT to all processes of a unit. Returns 0 or -errno. */
+NODISCARD int systemd_continue_unit(struct sd_bus *bus, const char *name);
+
 #endif

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "ownership/core.h"
+#include "ownership/holder/unit_tenure.h"
 #include "ownership/lease/lease_private.h"
 #include "table/format.h"
 #include "table/timing.h"
@@ -27,7 +28,7 @@
 static const char *WORDS =
     "self NAME                       the node under test; before `found`\n"
     "found NAME...                   an entry: founds the cluster (ids 1.., all voters)\n"
-    "entry vip NAME ADDR [prefer=NODE] [probe] [yield] [reset] [attach] [before-take=MS] [after-take=MS] [before-release=MS] [after-release=MS] | conflict NODE VIP none|taken|defended|yielded|refused|refused-long MAC | move VIP NODE|none [VIP NODE|none]... [REASON] | fence NODE [VIP>NODE...] | clear NODE | admit NODE\n"
+    "entry vip NAME ADDR [prefer=NODE] [probe] [yield] [reset] [attach] [unit] [before-take=MS] [after-take=MS] [before-release=MS] [after-release=MS] | conflict NODE VIP none|taken|defended|yielded|refused|refused-long MAC | move VIP NODE|none [VIP NODE|none]... [REASON] | fence NODE [VIP>NODE...] | clear NODE | admit NODE\n"
     "      | drain NODE | undrain NODE | leave NODE [run=N] | delete VIP | purge VIP | disable VIP | links NODE DEV up|down|alone|untested PREFIX [MAC]\n"
     "      | add NODE | set NODE voter|spare|auto | remove NODE | gone NODE | voting COUNT REPLACE-MS | voters\n"
     "      | timing fast|default|wan | failback MS | hold-down AFTER MS | timing-done | reached VIP NODE|ok   the VIP is not reached there\n"
@@ -72,6 +73,7 @@ static const char *WORDS =
     "       | elect LEADER | transfer NODE | take-over NODE | exit | reply CODE | defend VIP\n"
     "expect none KIND...             no such action was made since it was last expected\n"
     "state VIP held|moving|unheld|disabled;  node NODE up|draining|drained|fenced|down\n"
+    "units VIP running|suspended|unprotected   updates the tenure of its units; unprotected: without a lease, they are killed\n"
     "at-rest                         nothing is due now\n"
     "forget                          everything made so far was not of interest\n";
 
@@ -550,6 +552,9 @@ static void entry_vip(char **words, int n)
     }
     if (flag(words, n, "attach")) {
         strcpy(spec.settings.attach, "program");
+    }
+    if (flag(words, n, "unit")) {
+        snprintf(spec.texts.unit, sizeof spec.texts.unit, "%s.service", words[1]);
     }
     const char *preferred = option(words, n, "prefer");
     if (preferred) {
@@ -1264,6 +1269,21 @@ static void do_state(char **words)
     }
 }
 
+static void do_units(char **words)
+{
+    static struct unit_tenure tenures[VIPS_MAX];
+    int vip = vip_slot(words[0]);
+    const char *state = "unprotected";
+
+    unit_tenure_update(&tenures[vip], core, vip, now);
+    if (tenures[vip].is_open) {
+        state = tenures[vip].is_interrupted ? "suspended" : "running";
+    }
+    if (strcmp(state, words[1]) != 0) {
+        fail("the units of VIP %s are %s", words[0], state);
+    }
+}
+
 static void do_node(char **words)
 {
     static const char *STATES[] = {"up", "draining", "drained", "fenced", "down"};
@@ -1299,7 +1319,7 @@ static void do_line(char **words, int n)
     static const struct { const char *word; int min; } NEEDS[] = {
         {"self", 1}, {"found", 1}, {"entry", 1}, {"at", 1}, {"stall", 1}, {"heartbeat", 1}, {"answer", 2}, {"links", 3},
         {"kernel", 2}, {"foreign", 1}, {"probed", 2}, {"report", 4}, {"role", 3}, {"result", 2}, {"proposed", 1},
-        {"hooked", 2}, {"reset-done", 1},
+        {"hooked", 2}, {"reset-done", 1}, {"units", 2},
         {"disk", 2}, {"slew", 2}, {"writing", 1}, {"request", 2}, {"expect", 1}, {"state", 2}, {"node", 2},
     };
     for (size_t i = 0; i < sizeof NEEDS / sizeof *NEEDS; i++) {
@@ -1370,6 +1390,8 @@ static void do_line(char **words, int n)
         do_expect(rest, m);
     } else if (!strcmp(word, "state")) {
         do_state(rest);
+    } else if (!strcmp(word, "units")) {
+        do_units(rest);
     } else if (!strcmp(word, "node")) {
         do_node(rest);
     } else if (!strcmp(word, "at-rest")) {

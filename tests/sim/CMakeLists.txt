@@ -69,6 +69,8 @@ foreach(first RANGE 131 391 130)
 endforeach()
 # A range that begins with seed 5 continues the sample above.
 add_seeds(maintenance 5 12 60 --maintenance)
+# No suspended unit continues after another node has run it.
+add_seeds(units 1 6 100 --units --takeovers --restarts --faults 60)
 # The kernel keeps additions waiting, and the node goes on meanwhile.
 add_seeds(slow_kernel 5 12 60 --slow-kernel)
 # A restarted daemon replaces the previous packet fence late, while that fence has the longer lease of a restart.

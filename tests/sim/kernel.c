@@ -164,6 +164,7 @@ void kernel_reboot(struct sim_node *node)
     memset(node->flying, 0, sizeof node->flying);
     node->kernel.link_up = true;
     node->is_off = true;
+    units_handle_power_loss(node);
 }
 
 static void send_announcement(const struct sim_node *node, int address)

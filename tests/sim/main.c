@@ -51,6 +51,7 @@ static const char *USAGE =
     "  --takeovers        hosts are switched off, and an administrator takes over on another one\n"
     "  --reach            nodes ask each other's VIPs, on a network that fails in parts\n"
     "  --answers          clients read, too; what all are told has to be one history\n"
+    "  --units            VIPs have units, and none may continue after another node has run it\n"
     "  --faulty           one member tells wrong things; a seed ends with its faults\n"
     "  --keep-going       go on after a seed that fails, and do not shorten its schedule\n"
     "  --want KIND        succeed when a violation of that kind is found, fail when none is; others are passed over\n"
@@ -166,6 +167,9 @@ static void print_stats(const struct sim_stats *s, double cpu, uint64_t seeds)
     if (s->takeovers > 0) {
         printf("takeovers %ju, competing %ju, yields %ju, stops for good %ju, repairs %ju, returns with two holders outside the assumptions %ju\n",
                s->takeovers, s->competing, s->yields, s->stops, s->repairs, s->excused);
+    }
+    if (s->suspended > 0) {
+        printf("units suspended %ju, continued %ju\n", s->suspended, s->continued);
     }
     if (s->reads > 0) {
         printf("readings answered %llu\n", (unsigned long long)s->reads);
@@ -326,7 +330,7 @@ int main(int argc, char **argv)
         {"survival", no_argument, NULL, 'V'},      {"restarts", no_argument, NULL, 'U'},
         {"pair", no_argument, NULL, 'p'},
         {"takeovers", no_argument, NULL, 'O'},     {"stateless", no_argument, NULL, 'Z'},
-        {"patient", no_argument, NULL, '~'},
+        {"patient", no_argument, NULL, '~'},       {"units", no_argument, NULL, 'u'},
         {"auto", no_argument, NULL, 'a'},          {"stalls", no_argument, NULL, 'T'},
         {"voters", no_argument, NULL, 'v'},        {"kinds", no_argument, NULL, 'K'},
         {"clients", no_argument, NULL, 'C'},       {"arp-limit", no_argument, NULL, 'I'},
@@ -442,6 +446,9 @@ int main(int argc, char **argv)
             break;
         case '~':
             options.is_patient = options.automatic = true;
+            break;
+        case 'u':
+            options.units = true;
             break;
         case 'A':
             options.answers = true;

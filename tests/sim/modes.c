@@ -38,6 +38,7 @@ bool modes_validate(const struct options *options)
     const struct mode modes[] = {
         {"--auto", options->automatic, MODE_PASSIVE},
         {"--answers", options->answers, MODE_PASSIVE},
+        {"--units", options->units, MODE_PASSIVE},
         {"--maintenance", options->maintenance, 0},
         {"--reach", options->reach, 0},
         {"--slow-kernel", options->slow_kernel, MODE_FAILS_NODES},

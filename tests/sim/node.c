@@ -592,6 +592,7 @@ static void start_on(struct sim_node *node)
 static void close_process(struct sim_node *node)
 {
     sender_close(node);
+    units_handle_daemon_exit(node);
     hello_end_process(node);
     disk_crash(node);
     consensus_free(node->consensus);
@@ -675,6 +676,9 @@ static void one(struct sim_node *node)
         node->pumping = true;
         (void)pump_one(node);
         node->pumping = has_work(node);
+        if (!node->pumping) {
+            units_poll(node);
+        }
         return;
     }
     node->pumping = false;

@@ -111,6 +111,9 @@
     X(T4_SERVES, "a branch that does not serve can win against one that does")                                         \
     X(T4_REMOVAL, "a node that another branch has removed goes on")                                                    \
     X(T3_ELECTION, "a node stands for election in an epoch that its log has not reached")                              \
+    X(U1_MOVED, "a suspended unit continues although its VIP has moved")                                               \
+    X(U1_EPOCH, "a suspended unit continues after a takeover by hand")                                                 \
+    X(U1_ABSENT, "a suspended unit continues although a member may be in another branch")                              \
     X(DELETE, "a deleted address is forgotten with whoever it waits for")
 
 enum sim_rule

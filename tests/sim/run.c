@@ -334,6 +334,8 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
                       is_any_rule_broken(SIM_RULE_N8, SIM_RULE_N8_REMOVED);
     world.kinds = options->kinds || is_any_rule_broken(SIM_RULE_S4, SIM_RULE_S5);
     world.stateless = options->stateless || world.kinds || world.clients || is_any_rule_broken(SIM_RULE_S1, SIM_RULE_S3);
+    world.units = options->units || is_any_rule_broken(SIM_RULE_U1_MOVED, SIM_RULE_U1_ABSENT);
+    world.takeovers |= is_any_rule_broken(SIM_RULE_U1_EPOCH, SIM_RULE_U1_ABSENT);
     world.all_live = options->loss != 0;
     begun = world.now;
     choose_timing(&c);
@@ -387,6 +389,7 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     }
     takeovers_start_mode();
     rivals_start_mode();
+    units_start_mode();
     hello_start_mode();
     prober_start_mode();
     reader_start_mode();

@@ -409,6 +409,7 @@ struct sim_stats
     uint64_t turns_seen, maintained; /* entries with a node under maintenance; maintenances that went to their end */
     uint64_t unreached; /* VIPs that were found to be out of reach where they were */
     uint64_t announcements, reads, takeovers;
+    uint64_t suspended, continued; /* with --units */
     uint64_t competing, yields, stops, repairs, excused; /* with --takeovers */
     uint64_t held_ns_worst, even_ns_worst;
     uint64_t held_seed, even_seed;
@@ -453,6 +454,7 @@ struct world
     bool slow_kernel; /* it keeps some additions waiting, and delays the attaching of the fence */
     bool maintenance; /* somebody maintains the nodes (keeper.c) */
     bool answers;     /* what clients are told is one history (reader.c) */
+    bool units;       /* each exclusive VIP has a unit (units.c) */
     bool reach;       /* nodes ask each other's VIPs (prober.c) */
 
     int faulty;        /* the host that tells wrong things (faulty.c), or -1 ... */
@@ -590,6 +592,12 @@ void disk_timer(struct sim_node *node);
 void disk_crash(struct sim_node *node);
 /* Returns the shortest of the last three syncs, as the daemon's store measures it. */
 uint32_t disk_sync_ms(const struct sim_node *node);
+
+/* units.c */
+void units_start_mode(void);
+void units_poll(const struct sim_node *node); /* Call it when the daemon has processed its events. */
+void units_handle_daemon_exit(const struct sim_node *node);
+void units_handle_power_loss(const struct sim_node *node);
 
 /* restarts.c */
 void restarts_start_mode(void);
@@ -909,7 +917,7 @@ struct options
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
     bool maintenance, reach, answers, slow_kernel, slow_disks, survival, voters, restarts, pair, takeovers, stateless, kinds;
-    bool automatic, is_patient, stalls;
+    bool automatic, is_patient, stalls, units;
     struct clients_options clients;
     bool faulty; /* one member tells wrong things */
     bool no_calm; /* a seed ends with its faults */

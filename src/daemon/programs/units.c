@@ -15,6 +15,7 @@
 #include "daemon/programs/refusal_filter.h"
 #include "daemon/programs/unit_health.h"
 #include "daemon/timer.h"
+#include "ownership/holder/unit_tenure.h"
 #include "table/vip/fallback.h"
 #include "table/vip/units.h"
 #include "table/vip/vip_texts.h"
@@ -64,6 +65,7 @@ struct unit_list
     bool has_failed_check;     /* The units are stopping, and had failed an owner check before. */
     uint64_t ordered_ms;       /* when the order for one of the units last changed */
     bool must_kill;            /* The units that were ordered to stop have had their time. */
+    struct unit_tenure tenure;
 
     /* These fields record what the last EV_UNITS event has reported to the core. */
     bool is_reported;
@@ -388,10 +390,13 @@ static void send_desired_unit_states_if_changed(struct units *units, time_ns lea
     message->generation = units->generation;
     message->lease_end_ns = lease_end;
     for (unsigned i = 0; i < units->set.n_units; i++) {
-        message->items[i] = (struct unit_item){.order = (uint8_t)units->set.units[i].order};
-        TEXT_COPY(message->items[i].name, units->set.units[i].name);
-        message->items[i].has_deadline = units->has_had_lease;
-        message->items[i].must_kill = find_unit_list_of_vip(&units->set, units->set.units[i].vip)->must_kill;
+        const struct api_unit *unit = &units->set.units[i];
+        const struct unit_list *list = find_unit_list_of_vip(&units->set, unit->vip);
+        message->items[i] = (struct unit_item){.order = (uint8_t)unit->order,
+                                               .may_continue = list->tenure.is_open,
+                                               .has_deadline = units->has_had_lease,
+                                               .must_kill = list->must_kill};
+        TEXT_COPY(message->items[i].name, unit->name);
     }
     /* After an error the next poll tries again, or on_reply() notices that the connection has ended. */
     if (send(units->connection->handles.fd, message, unit_message_get_size(message), MSG_NOSIGNAL) > 0) {
@@ -488,7 +493,8 @@ static void set_desired_unit_state(struct units *units, struct unit_list *list, 
     if (order == UNIT_ORDER_RUN) {
         log_write(LOG_UNIT_START, "unit=%s vip=%s", unit->name, get_vip_name(units, list));
     } else if (unit->order == UNIT_ORDER_RUN && !is_unit_down(unit->state)) {
-        log_write(LOG_UNIT_STOP, "unit=%s vip=%s", unit->name, get_vip_name(units, list));
+        log_write(list->tenure.is_interrupted ? LOG_UNIT_SUSPEND : LOG_UNIT_STOP, "unit=%s vip=%s",
+                  unit->name, get_vip_name(units, list));
     }
     unit->order = order;
     unit->state = UNIT_STATE_UNKNOWN;
@@ -679,8 +685,24 @@ static bool update_units_that_should_stop(struct units *units, struct unit_list 
     return list->has_timed_out;
 }
 
+/* A tenure begins only after all orders were sent, because vipd-units must see the end of the last one. */
+static void update_tenure(struct units *units, struct unit_list *list, bool were_orders_sent, time_ns now)
+{
+    bool was_open = list->tenure.is_open;
+
+    if (list->is_recovering) {
+        list->tenure = (struct unit_tenure){0};
+    } else if (was_open || were_orders_sent) {
+        unit_tenure_update(&list->tenure, units->context->core, list->slot, now);
+    }
+    if (list->tenure.is_open != was_open) {
+        units->generation++;
+    }
+}
+
 /* Updates the orders for one VIP's units. Returns whether they count as stopped. */
-static bool update_desired_unit_states_of_vip(struct units *units, struct unit_list *list, time_ns now)
+static bool update_desired_unit_states_of_vip(struct units *units, struct unit_list *list,
+                                              bool were_orders_sent, time_ns now)
 {
     const struct core *core = units->context->core;
     bool should_run = core_may_run_units(core, list->slot, now);
@@ -688,6 +710,7 @@ static bool update_desired_unit_states_of_vip(struct units *units, struct unit_l
     if (should_run) {
         detect_unit_failure(units, list);
     }
+    update_tenure(units, list, were_orders_sent, now);
     if (should_run && !list->is_recovering) {
         update_units_that_should_run(units, list);
         return false;
@@ -740,9 +763,11 @@ void units_poll(struct units *units)
         return; /* The units run until the lease ends, which a restarted daemon renews. */
     }
     connect_if_due(units);
+    bool were_orders_sent = units->sent_generation == units->generation;
     for (unsigned i = 0; i < units->set.n_lists; i++) {
         struct unit_list *list = &units->set.lists[i];
-        report_unit_state_to_core(units, list, update_desired_unit_states_of_vip(units, list, daemon_now()));
+        bool have_stopped = update_desired_unit_states_of_vip(units, list, were_orders_sent, daemon_now());
+        report_unit_state_to_core(units, list, have_stopped);
     }
     update_refusal_filter(units); /* A pause may have begun or ended. */
     send_desired_unit_states_if_changed(units, core_get_lease_end(units->context->core, daemon_now()));

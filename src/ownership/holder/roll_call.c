@@ -38,6 +38,16 @@ static uint64_t find_absent_members(const struct core *core)
     return members & ~core->roll_call.responded;
 }
 
+bool roll_call_has_absent_member(const struct core *core)
+{
+    uint64_t absent = find_absent_members(core);
+
+    if (!in_set(core->table->voters, core->slot)) {
+        absent &= core->table->voters; /* A standby hears only from the voters. */
+    }
+    return absent != 0;
+}
+
 time_ns roll_call_get_inheritable_lease(const struct core *core)
 {
     if (core->roll_call.is_waiting || core->agent.n_present == 0) {

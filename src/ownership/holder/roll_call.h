@@ -52,6 +52,9 @@ bool roll_call_must_probe(const struct core *core);
 /* Returns whether the member in the slot `node` is known not to serve in another branch. */
 bool roll_call_is_accounted_for(const struct core *core, int node);
 
+/* Returns whether a member that this node should hear has never responded to this process in this epoch. */
+bool roll_call_has_absent_member(const struct core *core);
+
 /* Returns whether a member has been absent ever since this voter's branch started. That member may have gone
  * on in another branch, and have added nodes there that this node does not know. */
 bool roll_call_may_lack_members(const struct core *core);

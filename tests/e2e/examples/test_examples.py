@@ -36,7 +36,7 @@ SAYS = {
                     "The longest time between two answers was", "done: 3 nodes", "applied and in effect", "every VIP is held again"],
     "two-nodes-witness": ["now holds all VIPs. The outage lasted", "it is a witness: it votes and never holds a VIP",
                           "has no quorum", "The witness never held a VIP"],
-    "unit": ["stopped the shop before", "another node may start it", "without the daemon's help", "because its unit failed"],
+    "unit": ["stopped the shop before", "suspending shop.service", "without the daemon's help", "because its unit failed"],
 }  # fmt: skip
 TOURS = sorted(SAYS)
 LONG = ["load-balancer", "postgresql"]  # whose pages let readers begin what goes on for long: a server's drain, a switch of databases

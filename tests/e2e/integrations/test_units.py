@@ -361,6 +361,24 @@ def test_the_unit_of_a_failed_owner_stops_working_before_the_next_one_starts(sce
     assert fault != "partition" or ("a", "database", "undone") in events, "the one-shot's ExecStop= has not run"
 
 
+def test_the_unit_continues_if_its_node_keeps_the_vip(scene, writers):
+    """test_unit_suspension.py has the cases in which it must not."""
+
+    def is_suspended():
+        return "State:\tT" in scene.a.run("cat", f"/proc/{pid}/status").stdout
+
+    scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a", "--unit", "writer", "--wait")
+    pid = scene.a.systemctl("show", "-P", "MainPID", "writer")
+    scene.cluster.isolate("a")
+    try:
+        eventually(is_suspended, every=0.2)
+        n_writes = len(writers(scene.a))
+    finally:
+        scene.cluster.heal()
+    eventually(lambda: len(writers(scene.a)) > n_writes + 1)
+    assert scene.read_events() == [("a", "writer", "start", True)]
+
+
 @pytest.mark.parametrize("cause", ["move", "detach", "container"])
 def test_a_slow_stop_gets_its_time(scene, writers, cause):
     """Only a lease's end kills a unit. It spares a container's client, which alone can stop the container."""
