@@ -6,6 +6,7 @@
 #include "ownership/lease/epoch.h"
 #include "ownership/lease/lease_private.h"
 #include "ownership/lease/released.h"
+#include "table/vip/units.h"
 
 /* V2: it has caught up since its start, and its clock can keep a promise. */
 static bool can_promise(const struct core *core)
@@ -86,6 +87,17 @@ static void fill_answer(const struct core *core, int to, time_ns now, struct ans
     released_fill_answer(core, to, answer);
 }
 
+/* After an outage of the whole network, it is chance whose heartbeat arrives first. A move would kill the units that an owner has
+ * suspended, so such an owner gets a new timeout. */
+static void restart_timeouts_of_unit_owners(struct core *core, time_ns now)
+{
+    FOR_USED_VIPS(slot, vip, core->table) {
+        if (vip->owner != SLOT_NONE && core_silent(core, vip->owner, now) && units_follow_vip(core->table, vip)) {
+            core->hearing[vip->owner].since = now;
+        }
+    }
+}
+
 /* What the newer heartbeat says is kept; whatever can settle a move or end a wait is noticed. */
 void voter_record_heartbeat(struct core *core, int node, const struct heartbeat *heartbeat, time_ns now)
 {
@@ -103,8 +115,12 @@ void voter_record_heartbeat(struct core *core, int node, const struct heartbeat 
         h->returned = now;
     }
     restart_note_heartbeat(core, node, heartbeat, now);
+    bool lacked_majority = core_silent(core, node, now) && !core_hears_majority(core, now);
     h->last = *heartbeat;
     h->heard = now;
+    if (lacked_majority && core_hears_majority(core, now)) {
+        restart_timeouts_of_unit_owners(core, now);
+    }
     released_record(core, node, &(struct release_set){.index = heartbeat->released});
     released_record(core, node, &heartbeat->partial);
     if (heartbeat->applied > h->applied) {
