@@ -123,7 +123,8 @@ def boot(names, profile, old_programs=()):
                 host.write(f"/etc/vipd/units.d/{unit}", "")
             for program in old_programs:
                 folder = releases.build_programs(releases.LAST_RELEASE, program)
-                shutil.copy(folder / program, next(host.path("/opt/vipd").glob(f"**/*/{program}")))
+                place = "libexec/vipd" if program == "vipd-units" else "bin"
+                shutil.copy(folder / program, host.path(f"/opt/vipd/{place}/{program}"))
             host.power_on()
         for host in hosts.values():
             host.wait_booted()
