@@ -92,7 +92,7 @@ static void fill_answer(const struct core *core, int to, time_ns now, struct ans
 static void restart_timeouts_of_unit_owners(struct core *core, time_ns now)
 {
     FOR_USED_VIPS(slot, vip, core->table) {
-        if (vip->owner != SLOT_NONE && core_silent(core, vip->owner, now) && units_follow_vip(core->table, vip)) {
+        if (vip->owner != SLOT_NONE && units_follow_vip(core->table, vip)) {
             core->hearing[vip->owner].since = now;
         }
     }
