@@ -35,6 +35,7 @@ def move_all_vips(cluster, to):
         cluster["a"].vipctl("vip", "set", name, "--unpin")
 
 
+@pytest.mark.release
 def test_uneven_load_alone_moves_no_vip(cluster):
     a = cluster["a"]
     assert count_vips_per_node(cluster) == [2, 2, 2]
@@ -67,6 +68,7 @@ def test_dry_run_of_a_document_lists_its_moves(cluster, tmp_path):
     assert [(row["vip"], row["reason"]) for row in told["moves"]] == [("new", "new")]
 
 
+@pytest.mark.release
 def test_maintenance_returns_vips_to_their_previous_owners(cluster):
     a, was = cluster["a"], get_owners(cluster)
     before = {row["name"]: row["moved"] for row in a.rows("vip", "list")}
@@ -92,6 +94,7 @@ def test_vip_leaves_a_node_whose_tracked_interface_loses_carrier(cluster):
     assert "uplink" in because[owner]
 
 
+@pytest.mark.release
 def test_vip_tracking_an_unknown_interface_is_accepted_with_a_warning(cluster):
     """The interface may appear later, so the VIP is accepted, and its status names the missing interface."""
     a = cluster["a"]
@@ -187,6 +190,7 @@ def test_rules_and_table_routes_of_a_vip_move_with_the_vip(cluster):
     wait_until(lambda: list_rules_and_routes(owner) == before, "nothing is left")
 
 
+@pytest.mark.release
 def test_move_with_from_option_requires_vip_to_be_on_that_node(cluster):
     a, at = cluster["a"], get_owners(cluster)["v1"]
     away, other = [name for name in "abc" if name != at]
@@ -242,6 +246,7 @@ def test_renamed_node_refuses_to_restart_under_its_old_name(cluster):
     eventually(lambda: c.process.returncode == 2 and "db2" in c.log_text())
 
 
+@pytest.mark.release
 def test_pinning_and_unpinning_are_reported(cluster):
     """`vip move --to` pins the VIP to that node. The command's output, `explain` and the history report
     the pin, how to remove it, and its removal."""

@@ -47,6 +47,7 @@ def assert_only_planned_moves(holders, witness, vip, is_timed):
     assert not is_timed or witness.of(vip).outage_ms() < PLANNED_MOVE_MAX_MS
 
 
+@pytest.mark.in_ci("untimed-stop")
 @pytest.mark.parametrize(("founders", "drains"), [(1, True), (2, False)], ids=["drain and stop", "stop"])
 @timed_in_release
 def test_nodes_of_a_pair_are_rebooted_in_turn(founders, drains, is_timed):
@@ -71,6 +72,7 @@ def test_nodes_of_a_pair_are_rebooted_in_turn(founders, drains, is_timed):
             assert_only_planned_moves(cluster, witness, vip, is_timed)
 
 
+@pytest.mark.release
 @timed_in_release
 def test_rolling_maintenance_of_a_pair(is_timed):
     with Cluster(2, profile=ENDLESS_LEASE, founders=1) as cluster:
@@ -90,6 +92,7 @@ def test_rolling_maintenance_of_a_pair(is_timed):
         assert refused.returncode == UNSAFE and "a is the only voter" in refused.stderr
 
 
+@pytest.mark.in_ci("untimed-two stops")
 @pytest.mark.parametrize(("first_crashes", "leader_stays"), [(False, False), (True, True)], ids=["two stops", "a crash and a stop"])
 @timed_in_release
 def test_three_nodes_go_down_to_one_and_back(first_crashes, leader_stays, is_timed):
@@ -127,6 +130,7 @@ def test_three_nodes_go_down_to_one_and_back(first_crashes, leader_stays, is_tim
             assert_only_planned_moves([last], witness, vip, is_timed)
 
 
+@pytest.mark.release
 def test_a_reboot_while_the_third_node_is_off_leaves_three_voters():
     """Any two nodes are then a quorum, so the rebooted node and the third one bring the VIP up."""
     with Cluster(3) as cluster:
@@ -147,6 +151,7 @@ def test_a_reboot_while_the_third_node_is_off_leaves_three_voters():
             witness.assert_single()
 
 
+@pytest.mark.release
 def test_node_that_starts_before_the_last_voter_names_it():
     with Cluster(2, profile=PROFILE) as cluster:
         a, b = start_pair(cluster, 2)

@@ -152,6 +152,7 @@ def test_wrong_number_of_passing_nodes_is_reported(cluster, holders, problems, k
         node.vipctl("check", "set", "primary", "--role", role, "--force")
 
 
+@pytest.mark.in_ci("b-cba")
 @pytest.mark.parametrize(("leader", "order"), [("b", "cba"), ("a", "bca")])
 def test_maintenance_takes_the_node_with_the_role_last_and_lets_the_role_move(cluster, tmp_path, leader, order):
     if cluster.leader().name != leader:

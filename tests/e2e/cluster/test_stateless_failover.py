@@ -197,6 +197,7 @@ def test_an_owner_that_has_missed_its_gateway_only_while_it_was_cut_off_keeps_it
         stays(lambda: pair.vip(VIP)["owner"], "a", until=after(1))
 
 
+@pytest.mark.release
 @pytest.mark.short_lease
 def test_the_hooks_of_the_node_that_stays_run_last_after_a_needless_failover():
     """The hooks tell a registry where the VIP is. Those of b are slow, so they outlast its time as a holder."""

@@ -36,6 +36,7 @@ def add_vip_on(cluster, owner):
     eventually(lambda: "packets 0 " not in kernel.inside(cluster.client, lambda: run("nft", "list", "table", "inet", "pings").stdout))
 
 
+@pytest.mark.in_ci("3-everything")
 @pytest.mark.parametrize("hooks", [("input", "output"), ("input",)], ids=["everything", "what-arrives"])
 @pytest.mark.parametrize("n_nodes", [2, 3])
 def test_a_vip_leaves_a_node_whose_firewall_drops(n_nodes, hooks):
@@ -48,6 +49,7 @@ def test_a_vip_leaves_a_node_whose_firewall_drops(n_nodes, hooks):
         eventually(lambda: [node.name for node in cluster if node.has(VIP)], lambda holders: holders in (["b"], ["c"]))
 
 
+@pytest.mark.release
 def test_a_vip_stays_if_the_gateway_is_silent_for_both_nodes_of_a_parted_pair():
     with Pair() as pair:
         a, b = pair.form()
@@ -59,6 +61,7 @@ def test_a_vip_stays_if_the_gateway_is_silent_for_both_nodes_of_a_parted_pair():
         stays(lambda: client_can_ping(pair, VIP))
 
 
+@pytest.mark.in_ci("2")
 @pytest.mark.parametrize("n_nodes", [2, 3])
 def test_a_vip_fails_over_although_the_switch_answers_for_its_dead_owner(n_nodes):
     with Cluster(n_nodes, profile=None) as cluster, arp_cache(cluster):
@@ -70,6 +73,7 @@ def test_a_vip_fails_over_although_the_switch_answers_for_its_dead_owner(n_nodes
         eventually(lambda: client_can_ping(cluster, VIP))
 
 
+@pytest.mark.in_ci("all-packets")
 @pytest.mark.parametrize("everything", [False, True], ids=["heartbeats", "all-packets"])
 def test_a_parted_pair_behind_port_filters_keeps_one_holder(everything):
     with Pair() as pair:
@@ -82,6 +86,7 @@ def test_a_parted_pair_behind_port_filters_keeps_one_holder(everything):
         stays(lambda: "link-take" not in b.log_text() and client_can_ping(pair, VIP), until=after(4))
 
 
+@pytest.mark.release
 def test_a_lone_router_serves_its_lan_while_its_wan_has_no_carrier():
     with Pair(separate=True) as pair:
         for node in pair:
@@ -114,6 +119,7 @@ def wait_for_probe(link):
         pass
 
 
+@pytest.mark.release
 def test_a_stray_announcement_after_its_probe_does_not_displace_a_lone_holder():
     with Pair() as pair:
         a, b = pair.form()

@@ -236,6 +236,7 @@ def test_the_return_of_the_quorum_moves_nothing(fault):
             assert pair.owner(STATELESS[0]).name == "b"
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("fault", [pytest.param("cut_power ab", marks=pytest.mark.release), "cut_power abcd; boot cd"])
 def test_the_serving_node_does_not_prevent_a_takeover(fault):
     """The node that takes over sees replies for VIPs of a node that is off. They come from d, and are no sign of life."""
@@ -268,6 +269,7 @@ def leave_c_alone(cluster, *addresses):
         yield lambda: [address for address in addresses if "c" in witness.answering(address)]
 
 
+@pytest.mark.release
 def test_the_last_router_serves_the_gateways_address_without_its_uplink():
     gateway = "10.77.1.2"
     with Cluster(3) as cluster:
@@ -332,6 +334,7 @@ def test_nodes_that_share_only_the_link_leave_the_vips_to_the_better_one():
         stays(stage.list_answering_nodes, [["b"], ["b"]], until=after(DECISION_S), every=0.1)
 
 
+@pytest.mark.release
 def test_a_survivor_does_not_take_the_address_of_a_host_that_is_rebooting():
     address = "10.77.1.2"
     with Cluster(3) as cluster:
@@ -343,6 +346,7 @@ def test_a_survivor_does_not_take_the_address_of_a_host_that_is_rebooting():
             stays(list_served, [], until=after(LAST_TURN_S), every=0.1)
 
 
+@pytest.mark.release
 def test_a_survivor_serves_no_vip_that_the_configuration_withholds_from_it():
     disabled, restricted, grouped, companion = addresses = [f"10.77.1.{number}" for number in range(2, 6)]
     with Cluster(3) as cluster:
@@ -359,6 +363,7 @@ def fetch(cluster, url):
     return run("ip", "netns", "exec", cluster.client, "curl", "--silent", "--max-time", "2", url, check=False).stdout
 
 
+@pytest.mark.in_ci("single")
 @pytest.mark.parametrize("is_group", [True, False], ids=["group", "single"])
 def test_an_owner_whose_check_fails_gives_up_the_vips_to_a_node_that_is_cut_off(is_group):
     with Cluster(3, CALM) as cluster:
@@ -382,6 +387,7 @@ def test_an_owner_whose_check_fails_gives_up_the_vips_to_a_node_that_is_cut_off(
             stage.play("expect_served a; heal; expect_leased")
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("frozen", [pytest.param("a", marks=pytest.mark.release), "b"])
 def test_an_owner_whose_check_fails_gives_up_the_vips_while_a_disk_hangs(frozen):
     """A node with a hanging disk does not resign here, because each node has a VIP that only it can hold."""
@@ -436,6 +442,7 @@ def test_a_survivor_runs_checks_hooks_routes_and_services_from_its_stored_log():
             stage.expect_served("c")
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("fence", ["nftables", pytest.param("addresses", marks=pytest.mark.release)])
 def test_a_survivor_without_ebpf_serves_and_yields_to_a_stranger(fence):
     with Cluster(3) as cluster:
@@ -450,6 +457,7 @@ def test_a_survivor_without_ebpf_serves_and_yields_to_a_stranger(fence):
             stage.expect_served("c")
 
 
+@pytest.mark.release
 def test_a_survivor_that_cannot_forward_services_reports_an_outage():
     with Cluster(3, profile=CALM) as cluster:
         survivor = cluster["c"]

@@ -107,6 +107,7 @@ def test_foreign_addresses_are_left_alone(scene):
     back(scene, owner)
 
 
+@pytest.mark.in_ci("its own")
 @pytest.mark.parametrize("left", ["its own", "by hand"])
 def test_what_an_earlier_run_left_is_removed(scene, left):
     """The owner's daemon is gone, the address outlives its lifetime (somebody meddled with it), another node holds it by

@@ -40,7 +40,6 @@ SAYS = {
 }  # fmt: skip
 TOURS = sorted(SAYS)
 LONG = ["load-balancer", "postgresql"]  # whose pages let readers begin what goes on for long: a server's drain, a switch of databases
-REPEATING = ["active-active", "dual-stack", "pair", "three-nodes", "two-nodes-witness"]  # Other tests in CI cover what these show.
 ELSEWHERE = ["container", "kubernetes", "monitoring", "patroni"]  # test_container.py and so on
 # A router that loses its lease on a busy machine also loses the connections that it has masqueraded.
 # A node of a pair that loses its lease while the other node is off does not get it back.
@@ -86,7 +85,8 @@ def check_to_its_end(whole):
     whole.assert_gone()
 
 
-@pytest.mark.parametrize("example", [pytest.param(name, marks=pytest.mark.release) if name in REPEATING else name for name in TOURS])
+@pytest.mark.in_ci("haproxy", "routers")  # Other tests in CI cover what the other tours show.
+@pytest.mark.parametrize("example", TOURS)
 def test_an_example_shows_what_it_promises(example, say):
     environment = {"TOUR_TIMING": CALM} if example in NEED_ALL_NODES else ENVIRONMENTS.get(example, {})
     with Tour(example, "--keep", **environment) as whole:

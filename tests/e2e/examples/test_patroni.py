@@ -9,6 +9,7 @@ from cluster import CALM
 from tour import Tour
 
 
+@pytest.mark.release
 @pytest.mark.weight(2)
 @pytest.mark.limit(600)
 def test_the_vip_and_the_service_lead_to_the_primary():

@@ -44,6 +44,7 @@ def wait_for_client(site, holders):
     wait_until(is_served, f"the client reaches the VIP on {holders}")
 
 
+@pytest.mark.release
 @pytest.mark.skipif(not shutil.which("jq"), reason="jq is not installed")
 def test_script_waits_until_the_next_host_may_be_updated(site):
     a, b, _ = site.machines
@@ -72,6 +73,7 @@ def test_script_detects_that_the_cluster_differs_from_the_document(site):
     a.shell(command, code=1)
 
 
+@pytest.mark.release
 def test_address_that_is_added_by_hand_answers_once_vipd_is_stopped(site):
     for machine in site.machines:
         machine.shell("systemctl stop vipd")
@@ -80,6 +82,7 @@ def test_address_that_is_added_by_hand_answers_once_vipd_is_stopped(site):
     wait_for_client(site, ["b"])
 
 
+@pytest.mark.release
 def test_all_nodes_move_to_another_subnet(site):
     hosts = site.machines
     for number, host in enumerate(hosts, 1):
@@ -97,6 +100,7 @@ def test_all_nodes_move_to_another_subnet(site):
     wait_until(lambda: site.client_reaches(VIP), "the client reaches the VIP")
 
 
+@pytest.mark.release
 def test_backup_is_restored_on_the_same_hosts(site):
     a = site.machines[0]
     a.vipctl("vip move web --to c --wait")
@@ -110,6 +114,7 @@ def test_backup_is_restored_on_the_same_hosts(site):
     wait_for_client(site, ["c"])
 
 
+@pytest.mark.release
 def test_witness_without_a_vote_is_shown_as_such_until_it_is_promoted():
     with Machines(4) as machines:
         machines.install_vipd()

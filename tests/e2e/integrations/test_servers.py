@@ -123,6 +123,7 @@ def start_samba(node, settings):
     wait_until_listening(node, 445)
 
 
+@pytest.mark.release
 def test_samba_serves_a_later_vip_and_its_waiting_client_notices_a_power_loss(cluster):
     a, b, c = cluster
     for node in (a, b):

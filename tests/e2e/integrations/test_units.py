@@ -216,6 +216,7 @@ def test_clients_are_refused_only_once_the_unit_has_started(scene):
     wait_until(lambda: not has_filter("a"), "a has removed its filter")
 
 
+@pytest.mark.release
 def test_another_programs_port_is_served_during_a_slow_stop(scene):
     def connect():
         socket.create_connection((VIP, 81), timeout=20).close()
@@ -260,6 +261,7 @@ def test_restarts_of_the_daemon_and_of_systemd_leave_the_unit_running(scene):
 
 
 # A busy machine may need longer than a lease to restart both programs.
+@pytest.mark.release
 @pytest.mark.parametrize("others", ["vipd-units.socket", pytest.param("vipd", marks=pytest.mark.release)])
 def test_restarts_of_the_supervisor_leave_the_unit_running_and_supervised(scene, others):
     scene.add_vip_on_a()
@@ -379,6 +381,7 @@ def test_the_unit_continues_if_its_node_keeps_the_vip(scene, writers):
     assert scene.read_events() == [("a", "writer", "start", True)]
 
 
+@pytest.mark.in_ci("move")
 @pytest.mark.parametrize("cause", ["move", "detach", "container"])
 def test_a_slow_stop_gets_its_time(scene, writers, cause):
     """Only a lease's end kills a unit. It spares a container's client, which alone can stop the container."""
@@ -430,6 +433,7 @@ def test_a_crash_loop_moves_the_vip(scene):
     assert scene.read_events().count(("a", "looping", "start", True)) >= 3, "systemd's first restarts move nothing"
 
 
+@pytest.mark.release
 def test_a_unit_that_runs_at_intervals_keeps_its_vip(scene):
     def count_runs():
         return scene.read_events().count(("a", "periodic", "stopped", True))
@@ -442,6 +446,7 @@ def test_a_unit_that_runs_at_intervals_keeps_its_vip(scene):
     wait_until(lambda: {host for host, *_ in scene.read_events()} - {"b"}, "failing runs move the VIP", every=0.3)
 
 
+@pytest.mark.release
 def test_an_owner_check_moves_the_vip_and_does_not_stop_a_slow_application(scene):
     def wait_results(**results):
         wait_until(lambda: scene.c.vipctl("check", "show", "works")["nodes"] == results, f"results {results}", every=0.3)
@@ -461,6 +466,7 @@ def test_an_owner_check_moves_the_vip_and_does_not_stop_a_slow_application(scene
     assert [event[0] for event in scene.read_events() if event[2] == "start"] == ["a", "b"]
 
 
+@pytest.mark.release
 def test_a_hung_unit_is_killed_only_if_it_has_failed_its_check(scene):
     scene.c.vipctl("check", "add", "answers", "--file", "/run/checked/ok", "--scope", "owner", "--every", "1s", "--fall", "1")
     options = ("--nodes", "a,b", "--prefer", "a=100", "--unit", "stubborn", "--require", "answers", "--wait")
@@ -482,6 +488,7 @@ def test_a_hung_unit_is_killed_only_if_it_has_failed_its_check(scene):
         scene.c.run("vipctl", "settings", "set", "unit-kill-after=5s", check=False)
 
 
+@pytest.mark.release
 def test_one_crash_does_not_bar_a_node_for_good(scene):
     def has_failures():
         return "has failed on" in " ".join(scene.c.run("vipctl", "doctor", check=False).stdout.split())
@@ -549,6 +556,7 @@ def test_an_application_that_never_passes_its_check_is_restarted(scene):
     wait_until(lambda: scene.c.vipctl("vip", "show", "web")["serving"], "the VIP is serving", timeout=30 + PATIENCE_S, every=1)
 
 
+@pytest.mark.release
 def test_a_check_of_the_vips_own_unit_does_not_prevent_a_failover(scene):
     scene.c.vipctl("check", "add", "active", "--unit", "app")
     scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--prefer", "a=100,b=50", "--unit", "app", "--require", "active", "--wait")
@@ -563,6 +571,7 @@ def test_an_umbrella_fails_with_its_server(scene):
     scene.wait_runs_only_on("b", unit="part")
 
 
+@pytest.mark.release
 def test_a_move_waits_for_the_server_of_an_umbrella(scene):
     scene.add_vip_on_a("umbrella", server="part")
     scene.a.write("/root/part.slow-stop", "")
@@ -588,6 +597,7 @@ def test_a_planned_move_whose_unit_fails_is_undone(scene):
         scene.c.vipctl("undrain", "a", "--wait")
 
 
+@pytest.mark.in_ci("first")
 @pytest.mark.parametrize(("nodes", "states"), [("a,b,c", ["done", "waiting", "waiting"]), ("a", ["done"])], ids=["first", "last"])
 def test_a_maintenance_stops_after_the_node_whose_unit_it_broke(scene, nodes, states):
     scene.add_vip_on_a()
@@ -612,6 +622,7 @@ def test_a_node_that_may_not_run_the_unit_is_no_redundancy(scene):
     wait_until(lambda: scene.c.vipctl("status")["survives"], "b counts again")
 
 
+@pytest.mark.release
 def test_a_node_where_the_unit_has_failed_is_better_than_none(scene):
     scene.c.vipctl("vip", "add", f"{VIP}/16", "--name", "web", "--nodes", "a,b", "--prefer", "a=100", "--unit", "app", "--wait")
     scene.a.systemctl("stop", "app")
@@ -641,6 +652,7 @@ def test_a_running_unit_is_adopted_without_a_restart(scene):
     scene.wait_runs_only_on()
 
 
+@pytest.mark.release
 def test_the_supervisor_may_start_more_often_than_systemd_permits_by_default(scene):
     """vipd-units ends whenever no VIP has a unit. By default, systemd refuses a sixth start within ten seconds, and closes the socket."""
     for _ in range(7):

@@ -208,6 +208,7 @@ def ping(address):
             continue
 
 
+@pytest.mark.in_ci("kernel")
 @both_fences
 def test_replies_pass_and_a_restart_opens_nothing(fence):
     with open_site(fence) as site:

@@ -104,6 +104,7 @@ def list_rules(node):
 # -- Weighted checks --
 
 
+@pytest.mark.in_ci("after the move")
 @pytest.mark.parametrize("when", ["before the move", "after the move"])
 def test_a_node_that_fails_a_weighted_check_keeps_no_connection(site, when):
     a, b, _ = site.cluster
@@ -182,6 +183,7 @@ def test_the_clients_of_a_container_are_reset_if_the_vip_keeps_nothing(site, lim
     expect_reset(pairs)
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("limit", ["route", pytest.param("drain-timeout", marks=pytest.mark.release)])
 def test_a_clean_stop_resets_all_clients_if_the_vip_keeps_nothing(site, limit):
     a = site.cluster["a"]
@@ -230,6 +232,7 @@ def test_port_forwards_that_an_earlier_move_has_reset_are_not_kept(site, target)
     transfer(living)
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("has_firewall", [pytest.param(False, marks=pytest.mark.release), True])
 def test_a_client_on_the_new_owner_is_reset_if_its_server_is_a_container(site, has_firewall):
     a, b, _ = site.cluster
@@ -260,6 +263,7 @@ def add_rules_to_vips(site):
             ip_batch([f"route add default via {router} table 10"], node.netns)
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("configure", [add_routes_to_vips, pytest.param(add_rules_to_vips, marks=pytest.mark.release)])
 def test_a_vip_that_takes_its_routes_along_keeps_nothing_and_says_so(site, configure):
     a, b, _ = site.cluster
@@ -426,6 +430,7 @@ def filter_sources(cluster, node):
     kernel.inside(cluster.bridge, lambda: run("nft", "-f", "-", input=table))
 
 
+@pytest.mark.release
 @timed_in_release
 def test_connections_are_kept_only_while_the_switch_passes_what_the_holder_forwards(site, is_timed):
     """The clients are idle, and behind a firewall. Only a port forward can show that the forwarding works for VIP4."""
@@ -485,6 +490,7 @@ def test_the_clients_of_a_proxy_that_connects_from_the_vip_are_reset(site, when)
     exchange(others)
 
 
+@pytest.mark.release
 def test_a_probe_that_snat_gives_the_vip_as_its_source_does_not_end_the_keeping(site):
     a, b, _ = site.cluster
     site.add_vips()
@@ -504,6 +510,7 @@ def test_a_probe_that_snat_gives_the_vip_as_its_source_does_not_end_the_keeping(
     exchange(pairs)
 
 
+@pytest.mark.release
 def test_snat_to_the_vip_ends_the_keeping_for_a_proxy_but_not_for_a_check(site):
     a, b, _ = site.cluster
     listen(site, site.cluster.watcher)
@@ -541,6 +548,7 @@ def test_a_client_whose_address_a_proxy_uses_is_reset(site):
 # -- Servers that open a port for the client's next connection --
 
 
+@pytest.mark.release
 @pytest.mark.skipif(not shutil.which("vsftpd"), reason="packages are missing: tests/install all")
 def test_a_session_of_passive_ftp_is_reset_when_it_needs_a_transfer(site):
     a, b, _ = site.cluster
@@ -567,6 +575,7 @@ def test_a_session_of_passive_ftp_is_reset_when_it_needs_a_transfer(site):
     assert kernel.inside(site.cluster.client, log_in().nlst)
 
 
+@pytest.mark.release
 def test_a_server_that_restarts_on_the_vip_does_not_end_the_keeping(site):
     a, b, _ = site.cluster
 
@@ -604,6 +613,7 @@ def put_on_filtered_bridge(node):
     return guest
 
 
+@pytest.mark.release
 def test_a_guest_of_the_new_owner_keeps_its_connections_through_a_filtered_bridge():
     with Cluster(2, separate=True) as cluster, contextlib.ExitStack() as sockets:
         a, b = cluster
@@ -681,6 +691,7 @@ def publish_on_every_address(site, node):
     return container
 
 
+@pytest.mark.release
 def test_a_port_that_is_published_on_every_address_does_not_capture_the_keepers_programs(site):
     a, b, _ = site.cluster
     on_a, on_b = (publish_on_every_address(site, node) for node in (a, b))
@@ -830,6 +841,7 @@ def test_keeping_does_not_switch_connection_tracking_on(site):
 # -- The new owner's own traffic --
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("stateless", ["yes", pytest.param("no", marks=pytest.mark.release)])
 def test_an_ipv6_socket_on_the_new_owner_stops_sending_to_the_former_one(site, stateless):
     """The socket has cached its route. Only the new owner's kernel can reset it, because the former owner's segments are lost."""

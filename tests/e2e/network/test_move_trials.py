@@ -76,6 +76,7 @@ def test_a_move_to_a_node_without_a_server_is_undone():
         wait_until(lambda: site.ask() == "a", "a answers again")
 
 
+@pytest.mark.release
 def test_a_stranger_whom_the_firewall_blocks_undoes_no_move():
     with open_site() as site:
         ip_batch([f"addr add {STRANGER}/16 dev eth0"], site.cluster.client)

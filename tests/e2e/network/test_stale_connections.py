@@ -45,6 +45,7 @@ def connect_on_owner(site):
     return flows
 
 
+@pytest.mark.in_ci("kill-start")
 @pytest.mark.parametrize("fail, recover", [("stop", "cont"), ("kill", "start")])
 def test_programs_on_a_failed_owner_get_an_error(site, fail, recover):
     flows = connect_on_owner(site)
@@ -56,6 +57,7 @@ def test_programs_on_a_failed_owner_get_an_error(site, fail, recover):
         assert error in (errno.ECONNABORTED, errno.ECONNRESET)
 
 
+@pytest.mark.release
 def test_connections_survive_a_gap_in_the_lease(site):
     for vip in VIPS:
         site["a"].vipctl("vip", "set", vip, "--nodes", "a", "--force", "--wait")
@@ -94,6 +96,7 @@ def test_udp_flows_of_nodes_and_their_containers_follow_the_vip(site):
         assert "sport=1234" in node.exec("conntrack", "-L", *copied).stdout
 
 
+@pytest.mark.release
 @pytest.mark.exclusive
 def test_udp_flows_follow_an_ipv6_vip_that_the_kernel_completes_late(site):
     """Until the VIP has its local route, each datagram creates a conntrack entry without DNAT."""

@@ -126,6 +126,7 @@ def test_waiting_clients_are_reset_after_a_power_loss(cluster, sockets, say):
     assert read_metric(c, "vipd_connections_learned_total") == 0, "c may not hold the VIPs"
 
 
+@pytest.mark.release
 def test_clients_behind_a_firewall_that_checks_sequence_numbers_are_reset(cluster, sockets, say):
     a, b, _ = cluster
     run("ip", "netns", "exec", cluster.client, "nft", "-f", "-", input=STATEFUL_FIREWALL)
@@ -140,6 +141,7 @@ def test_clients_behind_a_firewall_that_checks_sequence_numbers_are_reset(cluste
     say(f"all were reset {time.monotonic() - taken:.2f} s after the next owner had the VIP")
 
 
+@pytest.mark.release
 @pytest.mark.exclusive
 def test_waiting_clients_are_reset_when_the_kernel_adds_the_address_late(cluster, sockets):
     a, b, _ = cluster
@@ -231,6 +233,7 @@ def test_waiting_clients_are_reset_when_the_owner_has_stalled_beyond_its_lease(c
     wait_until_reset(clients)
 
 
+@pytest.mark.release
 def test_connections_are_reported_once_and_closed_ones_are_not_tickled(cluster, sockets):
     a, b, _ = cluster
     add_vip(cluster, f"{VIP4}/16")
@@ -251,6 +254,7 @@ def test_connections_are_reported_once_and_closed_ones_are_not_tickled(cluster, 
     assert read_metric(b, "vipd_connections_tickled_total") == 12
 
 
+@pytest.mark.release
 def test_lost_datagrams_are_repeated(cluster, sockets):
     a, b, _ = cluster
     add_vip(cluster, f"{VIP4}/16")

@@ -115,6 +115,7 @@ while all:
 """
 
 
+@pytest.mark.in_ci("True")
 @pytest.mark.parametrize("translated", [False, True])
 def test_clients_are_reset_when_the_owner_dies_with_their_backend(say, translated):
     """The backends run on the nodes. Clients in processes and containers on the VIP's next owner must get
@@ -158,6 +159,7 @@ def start_chat_service(cluster):
     return a
 
 
+@pytest.mark.in_ci("commands0")
 @pytest.mark.parametrize("commands", [["vip disable web"], ["service del chat", "vip del web"], ["service del chat", "vip disable web"]])
 def test_disabling_or_deleting_a_vip_resets_its_connections(say, commands):
     """The current owner must reset the connections, because the VIP gets no next owner that could do so
@@ -175,6 +177,7 @@ def test_disabling_or_deleting_a_vip_resets_its_connections(say, commands):
         wait_until(lambda: not subprocess.run(servers, capture_output=True, check=True).stdout, "the server is told")
 
 
+@pytest.mark.release
 @pytest.mark.exclusive
 def test_deleted_vip_is_kept_until_clients_are_reset_on_a_busy_host(tmp_path):
     """On a busy host, the thread that probes the clients in order to reset them runs late. The VIP must
@@ -194,6 +197,7 @@ def test_deleted_vip_is_kept_until_clients_are_reset_on_a_busy_host(tmp_path):
         wait_until(lambda: waiting.poll() == 0, "all are told")
 
 
+@pytest.mark.release
 def test_unreachable_client_is_reset_once_it_is_reachable_again(say):
     """The client becomes reachable again only after the VIP has been released."""
     rules = "table inet own {\n chain in {\n type filter hook input priority 0\n ip saddr 10.77.1.1 drop\n }\n}\n"
@@ -240,6 +244,7 @@ class Database:
         self.server.wait()
 
 
+@pytest.mark.release
 def test_backend_is_reset_together_with_its_client(say):
     """PostgreSQL keeps running, but its health check fails. The interrupted transaction must not keep its locks."""
     with Cluster(3, profile=CALM) as cluster, contextlib.ExitStack() as stack:
@@ -290,6 +295,7 @@ while True:
 SINK = "import signal, socket, sys; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); s.bind(('', int(sys.argv[1]))); signal.pause()"
 
 
+@pytest.mark.release
 def test_dead_udp_backends_stay_down_despite_icmp_rate_limits(say):
     """The backends' host keeps running, but rate-limits its ICMP errors to one per second for all ports
     together."""
