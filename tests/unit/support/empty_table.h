@@ -15,6 +15,18 @@
 #include "table/format.h"
 #include "table/table.h"
 
+/* A page that was only read is the shared page of zeros, which is much faster to read than to write. */
+static inline void zero_written_pages(uint8_t *begin, size_t size, size_t page_size)
+{
+    for (uint8_t *page = begin; page < begin + size; page += page_size) {
+        bool is_zero = page[0] == 0 && memcmp(page, page + 1, page_size - 1) == 0;
+
+        if (!is_zero) {
+            memset(page, 0, page_size);
+        }
+    }
+}
+
 /* Pages that are not resident are discarded instead of written, which also covers those in swap space. */
 static inline void zero_pages(uint8_t *begin, size_t n_pages, size_t page_size)
 {
@@ -33,7 +45,7 @@ static inline void zero_pages(uint8_t *begin, size_t n_pages, size_t page_size)
         size_t size = (end - first) * page_size;
 
         if (is_resident || madvise(run, size, MADV_DONTNEED) != 0) {
-            memset(run, 0, size);
+            zero_written_pages(run, size, page_size);
         }
     }
     free(residence);
