@@ -94,11 +94,11 @@ if(VIPD_SANITIZE)
   target_compile_options(vipd_options INTERFACE -fsanitize=address,undefined -fno-omit-frame-pointer
     -fno-sanitize-recover=undefined)
   target_link_options(vipd_options INTERFACE -fsanitize=address,undefined)
-  # More than a hundred programs are linked: where there is gold, in a third of the time.
-  find_program(VIPD_GOLD ld.gold)
-  if(VIPD_GOLD)
-    target_link_options(vipd_options INTERFACE $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-fuse-ld=gold>)
-  endif()
+  # More than 200 programs are linked, which lld does fastest. The sanitizers' data has so many pointers that a program
+  # at a fixed address is also linked and started much sooner.
+  find_program(VIPD_LLD ld.lld)
+  set(fast_link_options $<$<BOOL:${VIPD_LLD}>:-fuse-ld=lld> $<$<NOT:$<BOOL:${VIPD_HARDEN}>>:-no-pie>)
+  target_link_options(vipd_options INTERFACE "$<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:${fast_link_options}>")
 endif()
 if(VIPD_SANITIZE_THREADS)
   target_compile_options(vipd_options INTERFACE -fsanitize=thread)
