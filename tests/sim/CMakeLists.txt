@@ -36,7 +36,7 @@ if(VIPD_SANITIZE)
   set_tests_properties(sim_checked_more sim_checked_faulty_more PROPERTIES LABELS "long;release")
   return()
 endif()
-simulator(sim -O2 -g)
+simulator(sim -O2 -g1)
 
 # A few seeds of each mode below. Without --all, tests/run runs only these.
 foreach(mode maintenance slow-kernel slow-disks "restarts;--faults;100" survival pair "reach;--faults;40"
