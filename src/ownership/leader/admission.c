@@ -2,6 +2,10 @@
 
 #include "ownership/leader/leader_private.h"
 #include "ownership/lease/acking_standbys.h"
+#include "table/vip/units.h"
+
+/* After an outage of the network, the owner of suspended units has this long to be heard and to get its lease. */
+static constexpr time_ns UNIT_OWNER_GRACE_NS = 1000 * MS;
 
 /* Whether a majority of the voters, this one among them, misses the node. When it died they all do, at the same time,
  * and say so at once; lost datagrams are missed by one at a time. */
@@ -25,12 +29,26 @@ static bool long_silent(const struct core *core, int node, time_ns now)
     return now > MAX(h->heard, h->since) + 2 * pace_get_suspect_timeout(core, node);
 }
 
+bool admission_has_grace_for_units(const struct core *core, int node, time_ns now)
+{
+    if (now >= core->hearing[node].since + UNIT_OWNER_GRACE_NS) {
+        return false;
+    }
+    FOR_USED_VIPS(slot, vip, core->table) {
+        if (vip->owner == node && units_follow_vip(core->table, vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool must_fence(const struct core *core, int i, time_ns now)
 {
     if (!core->table->nodes[i].used || core->table->nodes[i].status != NODE_ADMITTED) {
         return false;
     }
-    if (RULE(L1_SILENCE) && core_silent(core, i, now) && (missed_by_majority(core, i, now) || long_silent(core, i, now))) {
+    if (RULE(L1_SILENCE) && core_silent(core, i, now) && !admission_has_grace_for_units(core, i, now) &&
+        (missed_by_majority(core, i, now) || long_silent(core, i, now))) {
         return true;
     }
     if (RULE(L1_RELEASE) && core->lead.unreleased[i].index != NEVER &&

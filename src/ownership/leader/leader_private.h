@@ -16,6 +16,8 @@ void absent_owners_forget(struct core *core);
 /* L1, L2, L4; whether something was proposed */
 bool admission_fence(struct core *core, time_ns now, struct actions *actions);
 bool admission_clear_or_admit(struct core *core, time_ns now, struct actions *actions);
+/* Returns whether the node owns units, and this node has only just begun to wait for it (lease/voter.c). */
+bool admission_has_grace_for_units(const struct core *core, int node, time_ns now);
 
 /* ---------------------------------------------------------------- dry_run_requests.c */
 

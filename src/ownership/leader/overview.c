@@ -197,7 +197,7 @@ void overview_lacking(struct core *core, time_ns now, struct actions *actions)
         if (counts && may_take) {
             lacks = lacks_since(core, i, &lag->more);
         }
-        if (!lacks) {
+        if (!lacks || admission_has_grace_for_units(core, i, now)) {
             lag->since = 0;
             continue;
         }

@@ -5,7 +5,6 @@
 
 #include "ownership/lease/lease_private.h"
 #include "ownership/lease/released.h"
-#include "table/vip/units.h"
 
 /*
  * Returns whether no heartbeat of `node` has arrived within its `suspect` timeout. Always returns false for
@@ -53,16 +52,6 @@ time_ns core_get_no_acks_deadline(const struct core *core, int node)
                                         : NEVER;
 }
 
-static bool owns_units(const struct core *core, int node)
-{
-    FOR_USED_VIPS(slot, vip, core->table) {
-        if (vip->owner == node && units_follow_vip(core->table, vip)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /*
  * Returns the time at which the leader stops waiting for a node to regain its lease. This applies to a node
  * that gets no acks and has released the voters from their promises; for any other node the result is NEVER.
@@ -77,10 +66,6 @@ time_ns core_get_give_up_deadline(const struct core *core, int node)
         return NEVER;
     }
     returned += core->table->timing.interval_ms * MS / 4;
-    if (owns_units(core, node)) {
-        /* After an outage of the network, one slow round trip must not cost the suspended units. */
-        at = MAX(at, core->hearing[node].since + pace_get_suspect_timeout(core, node));
-    }
     return MAX(returned, at);
 }
 
