@@ -87,7 +87,7 @@ enum serving_change
     SERVING_OUTAGE_ENDS,
     SERVING_TRIAL_PASSED, /* Their units run on the new owner (table/vip/fallback.h). */
     SERVING_UNIT_FAILURES_EXPIRE, /* The nodes on which their units have failed are forgotten (since format 8). */
-    SERVING_UNHELD_SINCE, /* It sets or clears their `unheld_since_ms`. Only vipd 0.9 proposes this. */
+    SERVING_UNHELD_SINCE, /* Logs of format 9 have this change, which has no effect. */
 };
 #define SERVING_CHANGES_N 5
 ASSERT_ENUM_COUNT(serving_change, SERVING_CHANGES_N);

@@ -21,7 +21,7 @@
 /* ------------------------------------------------------------------ format 11 */
 
 /* This format adds:
- * - A snapshot has no fields for long leases, or for the history from before the first alerts.
+ * - A snapshot has no fields for long leases, the history from before the first alerts, or `unheld_since_ms`.
  * - The answers `replica` and `unknown` of role checks (health-checks.md), in heartbeats, `COMMAND_HEALTH`, checks and
  *   `service.report`. Checks, backends and `COMMAND_ALARM` have the primary, and the servers that have been replicas.
  * - `COMMAND_UNBAR`, the event `role-unbarred`, and the cause of a move whose owner has become a replica.
@@ -86,7 +86,6 @@
 #define KIND_CHANGES_FORMAT 9 /* A VIP counts as exclusive as soon as the change is committed. */
 #define LONE_RESOLUTION_FORMAT 9 /* The resolution of a past outage may share a message with other news. */
 #define PERSISTENT_CONFLICT_FORMAT 9 /* A defended VIP always counts as served. */
-#define UNHELD_SINCE_FORMAT 9 /* A new leader does not know since when a VIP has had no holder. */
 
 /* ------------------------------------------------------------------ format 8 */
 

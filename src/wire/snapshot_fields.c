@@ -195,7 +195,7 @@ FIELDS(SNAPSHOT_VIP_STATE,
     INT64(vip, unserved_since_ms, .since = 7),
     UINT_UPTO(vip, fallback_node, NODES_MAX, .since = 7),
     PART(vip, kind_change, KIND_CHANGE, .since = 9),
-    INT64(vip, unheld_since_ms, .since = 9));
+    INT64(vip, unheld_since_ms, .since = 9, .until = 10));
 
 FIELDS(SNAPSHOT_HISTORY,
     UINT(history, index),

@@ -66,7 +66,6 @@ void apply_outage(const struct apply *apply)
 
         if (vip_is_there(vip)) {
             vip->held_ms = command->outage.until_ms;
-            vip->unheld_since_ms = 0;
             n_vips++;
             name = n_vips == 1 ? vip->name : ""; /* The event names a VIP only if the outage had just one. */
         }

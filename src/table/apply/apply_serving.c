@@ -124,17 +124,6 @@ static void expire_unit_failures(const struct apply *apply, const struct serving
     }
 }
 
-static void store_unheld_since(const struct apply *apply, const struct serving_command *command)
-{
-    FOR_FIRST(item, command->vips, command->n_vips) {
-        struct vip *vip = find_unmoved_vip(apply->table, item);
-
-        if (vip != NULL && apply->table->format >= UNHELD_SINCE_FORMAT) {
-            vip->unheld_since_ms = MAX(command->since_ms, 0);
-        }
-    }
-}
-
 void apply_serving(const struct apply *apply)
 {
     const struct serving_command *command = &apply->command->serving;
@@ -153,7 +142,6 @@ void apply_serving(const struct apply *apply)
         expire_unit_failures(apply, command);
         break;
     case SERVING_UNHELD_SINCE:
-        store_unheld_since(apply, command);
         break;
     }
     apply_mark_table_changed(apply);

@@ -92,8 +92,7 @@ static inline uint64_t receiver_get_message_number(const struct receiver *receiv
 }
 
 /* Returns whether the receiver's next message only resolves its page for a past outage. A message has one
- * incident, so other news must wait. In format 9, that depends on the retired setting `alarms`, as it does on
- * a node of 0.9. */
+ * incident, so other news must wait. In format 9, that depends on the retired setting `alarms`. */
 bool receiver_awaits_lone_resolution(const struct table *table, const struct receiver *receiver);
 
 /*

@@ -197,7 +197,7 @@ struct vip
     int64_t moved_ms; /* Unix time in ms of that entry: to show */
     int64_t held_ms;  /* likewise: the end of the last outage in which nobody held it; 0 = none */
     int64_t unserved_since_ms; /* the start of the recorded outage in which it is held but not serving; 0 = none */
-    int64_t unheld_since_ms;   /* Only vipd 0.9 sets or reads this. */
+    int64_t unheld_since_ms;   /* Formats 9 and 10 store this time, which has no effect. */
     uint64_t refused;   /* the set of nodes that have refused the VIP, and may do so still */
     /* These sets record why each node refused it last. Read them with vip_get_refusing_nodes(). */
     uint64_t refused_for[REFUSAL_SETS_N];

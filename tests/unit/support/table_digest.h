@@ -206,7 +206,6 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
     hash = digest_kind_change(hash, &vip->kind_change);
     hash = vip->fallback_node != 0 ? digest_number(hash, vip->fallback_node) : hash;
     hash = vip->unserved_since_ms != 0 ? digest_number(hash, (uint64_t)vip->unserved_since_ms) : hash;
-    hash = vip->unheld_since_ms != 0 ? digest_number(hash, (uint64_t)vip->unheld_since_ms) : hash;
     hash = vip->provider_node != 0 ? digest_number(hash, vip->provider_node) : hash;
     if (vip->dry_run_node != 0) {
         hash = digest_number(digest_number(hash, vip->dry_run_node), vip->has_dry_run_passed);
