@@ -31,8 +31,9 @@ def test_a_stored_cluster_has_its_whole_configuration_and_serves(data_format):
         assert a.vipctl("settings")["min_lease"] == "timing"  # The clusters of formats 7 and later were given this value.
         assert (a.vipctl("settings")["unit_failure_expiry_ms"] == 0) == (data_format < 8)
         assert (a.vipctl("settings")["unit_kill_after_ms"] == 0) == (data_format < 8)
-        # A kept document names the settings of its time. The first releases had no arbiter by default, which is not `unset`.
-        assert "unset" not in str(a.vipctl("rollback", a.rows("revisions")[0]["revision"], "--dry-run", "--force")["changes"])
+        rollback = a.vipctl("rollback", a.rows("revisions")[0]["revision"], "--dry-run", "--force")  # It has the settings of its time.
+        if data_format < 7:  # These releases had no arbiter by default, which a rollback must not turn into `unset`.
+            assert "unset" not in str(rollback["changes"])
         with cluster.witness("10.77.9.1") as witness:
             cluster.wait_served(witness, "10.77.9.1")
 
