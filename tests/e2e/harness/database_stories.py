@@ -180,12 +180,13 @@ class DatabaseSite:
     def _is_barred(self, server):
         if self.plan.entrance == "vip":
             return server.name in self._show("check", "primary")["barred"]
-        return self._show_backend(server)["cause"] == "role-barred"
+        return self._show_backend(server).get("barred", False)
 
     def _passes_check(self, server):
         if self.plan.entrance == "vip":
             return self._show("check", "primary")["roles"][server.name] == "primary"
-        return self._show_backend(server)["state"] == "up"
+        backend = self._show_backend(server)
+        return backend["state"] == "up" and backend.get("primary", False)  # The table has recorded it, and any bar that follows.
 
     def _is_serving(self):
         return eventually(lambda: self.cluster.vip("db"), what="vipd lists the VIP")["serving"]
