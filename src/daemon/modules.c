@@ -368,6 +368,7 @@ static void on_arp_nd_message(void *ud, const struct arp_nd *message, const char
     const struct table *table = modules_get_surveyed_table(modules);
 
     if (modules->vip_context->caught_up) {
+        prober_handle_message(modules->prober, message);
         presence_handle_message(modules->presence, message, dev);
         gateway_trial_handle_message(modules->gateway_trial, message, dev);
     }

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "daemon/reach/first_probes.h"
 #include "table/arp_limit.h"
 
 #define PROBE_NODES_AFTER_TICKS                                                                              \
@@ -197,7 +196,7 @@ static bool check_replies_on_link(struct link_check *check, int link)
     }
     probe_nodes(check, link, vip, reported->answered);
     /* While new VIPs use up the ARP budget, the nodes get the time to reply before other hosts are asked. */
-    if (first_probes_await_holder(check->context->table) &&
+    if (reach_round_must_spare_owners(check->deps.round) &&
         tick <= state->first_vip_tick + PROBE_TIMEOUT_TICKS) {
         return false;
     }

@@ -1,7 +1,6 @@
 #include "daemon/reach/neighbours.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "daemon/vip/member_mac.h"
 #include "io/net/neighbours.h"
@@ -16,6 +15,15 @@
 #define RESOLVE_AFTER_MS                                                                                     \
     1500 /* On an interface without a reply for this long, neighbours are resolved again. */
 #define EMPTY_SNAPSHOTS_FOR_ABSENCE 4
+
+#define RESOLVE_LIST_MAX 16
+
+/* Addresses that the kernel is made to resolve again. */
+struct resolve_list
+{
+    unsigned n;
+    struct addr addrs[RESOLVE_LIST_MAX];
+};
 
 struct link_replies
 {
@@ -34,12 +42,10 @@ struct neighbour_snapshot
     uint64_t may_have_gateway[(LINK_NAMES_MAX + 63) / 64];
     struct neighbours entries;
     struct resolve_list to_resolve; /* the addresses to resolve again after this snapshot */
-    struct resolve_list resolved;   /* the addresses that were resolved again after the previous snapshot */
 };
 
 /*
- * The worker job that reads the kernel's neighbour table. Its input in `snapshot` is the list of interfaces
- * and the first entries of `to_resolve`.
+ * The worker job that reads the kernel's neighbour table. Its input in `snapshot` is the list of interfaces.
  */
 struct snapshot_job
 {
@@ -168,11 +174,6 @@ static void on_snapshot_taken(void *ud)
             link->n_empty_snapshots++;
         }
     }
-    /*
-     * If the previous snapshot is too old, its addresses do not count as resolved: a reply from that time
-     * would look like no reply.
-     */
-    snapshot->resolved = is_previous_stale ? (struct resolve_list){0} : previous->to_resolve;
     snapshot->taken_ms = daemon_now_ms();
     neighbours->snapshot = *snapshot;
     FOR_FIRST(addr, snapshot->to_resolve.addrs, snapshot->to_resolve.n) {
@@ -194,13 +195,13 @@ static void limit_resolutions(struct reach_neighbours *neighbours)
     }
     /* The other nodes get echo requests with the first snapshot. If one replies, no neighbour has to. */
     bool awaits_nodes = arp_limit_is_tight(arp_limit_count_vips(table)) && is_snapshot_stale(neighbours);
-    job->n_resolved_max = job->snapshot.to_resolve.n + (awaits_nodes ? 0 : LIMITED_NEIGHBOURS_MAX);
+    job->n_resolved_max = awaits_nodes ? 0 : LIMITED_NEIGHBOURS_MAX;
     FOR_USED_VIPS(slot, vip, table) {
         add_address_to_resolve_list(&job->skipped, &vip->address.addr);
     }
 }
 
-void reach_neighbours_take_snapshot(struct reach_neighbours *neighbours, const struct resolve_list *silent)
+void reach_neighbours_take_snapshot(struct reach_neighbours *neighbours)
 {
     const struct context *context = neighbours->context;
     const struct node *self = reach_round_get_own_node(neighbours->round);
@@ -215,7 +216,7 @@ void reach_neighbours_take_snapshot(struct reach_neighbours *neighbours, const s
         snapshot->ifindex[i] = netlink_index(context->netlink, self->links[i].name);
         bitset_assign(snapshot->may_have_gateway, i, i < EAGER_LINKS_MAX || self->links[i].n_hops > 0);
     }
-    snapshot->to_resolve = *silent;
+    snapshot->to_resolve.n = 0;
     limit_resolutions(neighbours);
     worker_queue(context->workers[WORKER_KERNEL], &neighbours->job.job);
 }
@@ -236,51 +237,20 @@ enum host_presence reach_neighbours_find_any_host(const struct reach_neighbours 
     return n_empty >= EMPTY_SNAPSHOTS_FOR_ABSENCE && are_all_recent ? HOST_ABSENT : HOST_UNKNOWN;
 }
 
-enum host_presence reach_neighbours_find_address(const struct reach_neighbours *neighbours,
-                                                 const struct addr *addr)
+bool reach_neighbours_has_other_host_replied(const struct reach_neighbours *neighbours, int link, int except)
 {
-    const struct neighbour_snapshot *snapshot = &neighbours->snapshot;
-
-    if (is_snapshot_stale(neighbours) || !is_address_in_resolve_list(&snapshot->resolved, addr)) {
-        return HOST_UNKNOWN;
-    }
-    enum host_presence presence = HOST_ABSENT;
-    FOR_FIRST(entry, snapshot->entries.list, snapshot->entries.n) {
-        if (!addr_equal(&entry->addr, addr)) {
-            continue;
-        }
-        if (entry->confirmed_ms <= SNAPSHOT_MAX_AGE_MS) {
-            return HOST_PRESENT;
-        }
-        /* An announcement that changes the MAC address makes the kernel forget that it had a reply. */
-        if (entry->is == NEIGHBOUR_KNOWN) {
-            presence = HOST_UNKNOWN;
-        }
-    }
-    return presence;
-}
-
-void reach_neighbours_explain_silence(const struct reach_neighbours *neighbours, int link, int owner,
-                                      const struct addr *vip, struct silence *silence)
-{
-    static const uint8_t NO_MAC[MAC_SIZE];
     const struct neighbour_snapshot *snapshot = &neighbours->snapshot;
 
     if (is_snapshot_stale(neighbours) || (unsigned)link >= snapshot->n_links) {
-        return;
+        return false;
     }
     FOR_FIRST(entry, snapshot->entries.list, snapshot->entries.n) {
-        if (entry->ifindex != snapshot->ifindex[link] ||
-            member_mac_is_of_node(neighbours->context->table, owner, &entry->addr, entry->mac)) {
-            continue;
-        }
-        if (addr_equal(&entry->addr, vip)) {
-            /* Another host has replied for the VIP, or somebody has configured a static entry. */
-            silence->other_mac |= memcmp(entry->mac, NO_MAC, MAC_SIZE) != 0;
-        } else {
-            silence->others |= entry->confirmed_ms <= REPLY_MAX_AGE_MS;
+        if (entry->ifindex == snapshot->ifindex[link] && entry->confirmed_ms <= REPLY_MAX_AGE_MS &&
+            !member_mac_is_of_node(neighbours->context->table, except, &entry->addr, entry->mac)) {
+            return true;
         }
     }
+    return false;
 }
 
 /* ---------------------------------------------------------------- Replies of other nodes */

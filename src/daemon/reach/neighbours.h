@@ -14,15 +14,6 @@
 #include "daemon/context.h"
 #include "daemon/reach/round.h"
 
-#define RESOLVE_LIST_MAX 16
-
-/* Addresses that the kernel is made to resolve again. */
-struct resolve_list
-{
-    unsigned n;
-    struct addr addrs[RESOLVE_LIST_MAX];
-};
-
 enum host_presence
 {
     HOST_UNKNOWN,
@@ -64,26 +55,16 @@ bool reach_neighbours_any_node_replied(const struct reach_neighbours *neighbours
                                        uint32_t max_age_ticks);
 
 /*
- * Takes a snapshot of the neighbour table, at most once a second. The kernel is then made to resolve the
- * addresses in `silent` again. On interfaces where nobody has replied, it also resolves the gateway and the
- * known neighbours again.
+ * Takes a snapshot of the neighbour table, at most once a second. On interfaces where nobody has replied, the
+ * kernel is then made to resolve the gateway and the known neighbours again.
  */
-void reach_neighbours_take_snapshot(struct reach_neighbours *neighbours, const struct resolve_list *silent);
+void reach_neighbours_take_snapshot(struct reach_neighbours *neighbours);
 
 /* Returns whether any host replies on `link`, according to the snapshots of the last `within_ms`. */
 enum host_presence reach_neighbours_find_any_host(const struct reach_neighbours *neighbours, int link,
                                                   uint64_t within_ms);
 
-/* Returns whether a host has replied for `addr` since the kernel was made to resolve it again. */
-enum host_presence reach_neighbours_find_address(const struct reach_neighbours *neighbours,
-                                                 const struct addr *addr);
-
-/*
- * Adds to `silence` what the last snapshot shows about a VIP of the node `owner` that does not reply:
- * whether other hosts reply on `link`, and whether the kernel has a MAC address for the VIP that is not the
- * owner's.
- */
-void reach_neighbours_explain_silence(const struct reach_neighbours *neighbours, int link, int owner,
-                                      const struct addr *vip, struct silence *silence);
+/* Returns whether the last snapshot shows a reply on `link` from a host other than the node `except`. */
+bool reach_neighbours_has_other_host_replied(const struct reach_neighbours *neighbours, int link, int except);
 
 #endif

@@ -2,13 +2,11 @@
 
 #include <stdlib.h>
 
-#include "daemon/reach/arp_loss.h"
-#include "daemon/reach/first_probes.h"
 #include "daemon/reach/isolation.h"
 #include "daemon/reach/link_check.h"
-#include "daemon/reach/neighbour_upkeep.h"
 #include "daemon/reach/neighbours.h"
 #include "daemon/reach/probes.h"
+#include "daemon/reach/resolver.h"
 #include "daemon/reach/round.h"
 #include "daemon/reach/self_check.h"
 #include "daemon/timer.h"
@@ -19,22 +17,14 @@
 #define URGENT_PROBES_PER_TICK 48
 #define ROUTINE_PROBES_PER_TICK 4
 #define VIPS_SCANNED_PER_TICK 2048
-/*
- * With so many VIPs, one tick sends the routine probes of ROUTINE_BATCH_TICKS. The kernel's ARP requests for
- * them then come together too, and wake their owners less often.
- */
-#define ROUTINE_BATCH_VIPS_MIN 512
-#define ROUTINE_BATCH_TICKS (1000 / REACH_TICK_MS)
 /* The most owners of unresponsive VIPs whose own addresses are probed at a time. */
 #define SUSPECT_OWNERS_MAX 8
 #define LINK_PROOF_TICKS 50 /* For this long, another node's reply shows that this node is not cut off. */
 
 _Static_assert(ECHO_PROBES_MAX >= (URGENT_PROBES_PER_TICK + ROUTINE_PROBES_PER_TICK + NODES_PROBED_PER_LINK +
                                    SUSPECT_OWNERS_MAX) *
-                                          (PROBE_TIMEOUT_TICKS + 1) +
-                                      ROUTINE_PROBES_PER_TICK * ROUTINE_BATCH_TICKS,
+                                      (PROBE_TIMEOUT_TICKS + 1),
                "no probe is overwritten before its timeout");
-_Static_assert(SUSPECT_OWNERS_MAX + 1 <= RESOLVE_LIST_MAX, "all silent addresses can be resolved again");
 
 /*
  * The tick timer is this much slower than REACH_TICK_MS, so that the heartbeat comes first and
@@ -47,18 +37,21 @@ _Static_assert(SUSPECT_OWNERS_MAX + 1 <= RESOLVE_LIST_MAX, "all silent addresses
  */
 #define TICK_EARLY_MAX_MS (REACH_TICK_MS / 4)
 #define ARP_LIMIT_REPORT_MS 3600000
+#define ARP_LOSSES_APART_TICKS 50 /* Two lost requests within this time suggest a limit. */
 #define TAKING_MAX_TICKS                                                                                     \
     50 /* A VIP that its owner never takes delays the probes of the others for this long. */
 
 /* The prober's state for the VIP of another node. It is reset when the VIP moves. */
 struct vip_probe_state
 {
-    uint8_t n_timeouts;    /* consecutive probes that have timed out */
-    bool has_replied;      /* The VIP has replied to an echo. */
+    uint8_t n_timeouts;    /* consecutive echo requests that have timed out */
+    bool passes_echoes;    /* The VIP has replied to an echo request, also on an earlier owner. */
+    bool is_probed;        /* The first probe no longer waits for the owner. */
     bool is_unreachable;   /* The kernel has found no host with the address. */
     bool needs_tcp;        /* The VIP replies only to TCP probes. */
+    bool is_syn_next;      /* The silent VIP has been resolved, so its next turn is for a SYN. */
+    bool has_syn_failed;   /* The last SYN has left this host, and got no reply. */
     bool claimed_by_other; /* The last ARP or ND claim came from outside the cluster. */
-    uint32_t expiry_tick;  /* From this tick on, the VIP's neighbour entry is due to be deleted. */
 };
 
 struct prober
@@ -70,18 +63,16 @@ struct prober
     struct reach_neighbours *neighbours;
     struct self_check *self_check;
     struct reach_probes *probes;
+    struct resolver *resolver;
     struct link_check *link_check;
     struct timer tick_timer;
     bool is_open;
     uint64_t table_changed; /* table->changed as of the last search for moves */
     int last_urgent_vip;
     int last_routine_vip;
-    struct arp_loss arp_losses[NODES_MAX]; /* by the slot of the VIPs' owner */
-    uint64_t arp_loss_ms;                  /* when the last suspicion of such a loss began, or 0 */
-    unsigned n_paced_retries;              /* in this tick, of VIPs whose ARP seems to be lost */
-    struct first_probes first_probes;
+    uint32_t lost_request_tick;
+    uint64_t arp_loss_ms; /* when a limit on ARP was last suspected, or 0 */
     uint32_t last_move_tick;
-    struct neighbour_upkeep upkeep;
     struct isolation isolation;
 
     /*
@@ -94,8 +85,6 @@ struct prober
     unsigned n_suspects;
     /* One unresponsive VIP for each owner and address family. */
     struct probe_target suspects[SUSPECT_OWNERS_MAX];
-    /* By owner and address family, the last of the `suspects` that the kernel was made to resolve again. */
-    struct probe_target last_resolved[NODES_MAX][2];
 
     /*
      * The tick at which each node last replied from its own address. The indexes are the position of that
@@ -123,23 +112,84 @@ static int find_owner_link(const struct table *table, const struct probe_target 
     return link ? (int)(link - table->nodes[target->node].links) : SLOT_NONE;
 }
 
-/* ---------------------------------------------------------------- A switch that limits ARP */
-
-static bool is_arp_loss_suspected(const struct prober *prober, int owner)
+/* Returns the owner's own address on the interface that carries the VIP, or an address of the family 0. */
+static struct addr find_owner_address(const struct table *table, const struct probe_target *target)
 {
-    return arp_loss_is_suspected(&prober->arp_losses[owner], reach_round_get_current_tick(prober->round));
+    const struct link *link = table_link_for(table, target->node, &table->vips[target->vip]);
+    struct addr own = {};
+
+    if (link != nullptr) {
+        (void)link_address_beside(link, &target->addr, &own); /* Without one, the family stays 0. */
+    }
+    return own;
 }
 
-static void record_late_reply(struct prober *prober, int owner)
+/* Describes a probe of another node's VIP. Returns false if this node is not one of its probers. */
+static bool make_target(const struct prober *prober, int slot, struct probe_target *ret)
+{
+    const struct table *table = prober->context->table;
+    const struct vip *vip = &table->vips[slot];
+    int self = reach_round_get_own_node_slot(prober->round);
+
+    if (!vip_is_there(vip) || vip->owner == SLOT_NONE || vip->owner == self ||
+        !has_bit(reach_select_probers(table, slot), self)) {
+        return false;
+    }
+    *ret =
+        (struct probe_target){.addr = vip->address.addr,
+                              .vip = (int16_t)slot,
+                              .move_index = vip->moved,
+                              .node = vip->owner,
+                              .link = (int16_t)reach_find_probe_interface(table, self, &vip->address.addr)};
+    return ret->link != SLOT_NONE;
+}
+
+/* ---------------------------------------------------------------- Probes that cost ARP */
+
+static void on_turn(void *ud, int vip)
+{
+    struct prober *prober = ud;
+    struct vip_probe_state *state = &prober->vips[vip];
+    struct probe_target target;
+
+    if (!make_target(prober, vip, &target) || !resolver_can_check(prober->resolver, &target)) {
+        return;
+    }
+    bool wants_syn = state->needs_tcp || state->is_syn_next;
+    state->is_syn_next = false;
+    if (wants_syn && reach_probes_start_tcp(prober->probes, &target)) {
+        resolver_book_kernel_request(prober->resolver, vip);
+        return;
+    }
+    const struct addr owner = find_owner_address(prober->context->table, &target);
+    resolver_start_check(prober->resolver, &target, &owner);
+}
+
+static void record_lost_request(struct prober *prober, int owner)
 {
     const struct context *context = prober->context;
-    bool was_overdrawn = arp_budget_was_overdrawn(context->arp_budget, uv_now(context->loop),
-                                                  (uint64_t)ARP_LOSS_TICKS * REACH_TICK_MS);
 
-    if (arp_loss_record_late_reply(&prober->arp_losses[owner], reach_round_get_current_tick(prober->round),
-                                   was_overdrawn)) {
-        log_write(LOG_PROBE_LOSS, "owner=%s", context->table->nodes[owner].name);
+    if (reach_round_is_tick_recent(prober->round, prober->lost_request_tick, ARP_LOSSES_APART_TICKS)) {
+        if (!prober_has_suspected_arp_limit(prober)) {
+            log_write(LOG_PROBE_LOSS, "owner=%s", context->table->nodes[owner].name);
+        }
         prober->arp_loss_ms = uv_now(context->loop);
+    }
+    prober->lost_request_tick = reach_round_get_current_tick(prober->round);
+}
+
+static void on_resolved(void *ud, const struct probe_target *target, bool was_request_lost)
+{
+    struct prober *prober = ud;
+    struct vip_probe_state *state = &prober->vips[target->vip];
+
+    state->is_syn_next = state->n_timeouts > 0;
+    if (state->n_timeouts == 0 && was_request_lost) {
+        record_lost_request(prober, target->node);
+    }
+    if (!state->is_probed) {
+        resolver_book_kernel_request(prober->resolver, target->vip);
+        reach_round_schedule_probe(prober->round, target->vip, 0, true);
     }
 }
 
@@ -149,49 +199,9 @@ bool prober_has_suspected_arp_limit(const struct prober *prober)
            uv_now(prober->context->loop) < prober->arp_loss_ms + ARP_LIMIT_REPORT_MS;
 }
 
-/* Withdraws the result that the VIP's timeouts may have caused. The next result needs another timeout. */
-static void discount_timeouts(struct prober *prober, int vip)
+void prober_handle_message(struct prober *prober, const struct arp_nd *message)
 {
-    struct vip_probe_state *state = &prober->vips[vip];
-
-    if (state->n_timeouts == PROBE_TIMEOUTS_MAX) {
-        reach_round_add_result(prober->round, vip, REACH_UNKNOWN);
-    }
-    state->n_timeouts = 1;
-    state->is_unreachable = false;
-}
-
-/*
- * Returns whether the retry of a probe has to wait for a later tick, because it would add to a loss of ARP.
- * The owner's replies to all probers have to fit into one budget.
- */
-static bool must_retry_wait(struct prober *prober, int slot)
-{
-    const struct table *table = prober->context->table;
-    const struct vip *vip = &table->vips[slot];
-    const struct vip_probe_state *state = &prober->vips[slot];
-
-    if (state->n_timeouts == 0 || state->needs_tcp || !vip_is_there(vip) || vip->owner == SLOT_NONE ||
-        !is_arp_loss_suspected(prober, vip->owner)) {
-        return false;
-    }
-    discount_timeouts(prober, slot);
-    unsigned max_retries = arp_budget_get_rate((uint32_t)table->n_vips) * REACH_TICK_MS / 1000 / REACH_ASKERS;
-    if (prober->n_paced_retries >= MAX(max_retries, 1)) {
-        return true;
-    }
-    prober->n_paced_retries++;
-    return false;
-}
-
-static bool is_first_probe(const struct vip_probe_state *state)
-{
-    return !state->has_replied && state->n_timeouts == 0;
-}
-
-static bool is_arp_limit_tight(const struct prober *prober)
-{
-    return arp_limit_is_tight(arp_limit_count_vips(prober->context->table));
+    resolver_handle_message(prober->resolver, message);
 }
 
 static bool is_vip_moving(const struct prober *prober, int slot)
@@ -220,15 +230,11 @@ static bool must_first_probe_wait(const struct prober *prober, int slot)
     const struct table *table = prober->context->table;
     const struct vip *vip = &table->vips[slot];
 
-    if (!is_first_probe(&prober->vips[slot]) || !vip_is_there(vip) || vip->owner == SLOT_NONE ||
+    if (prober->vips[slot].is_probed || !vip_is_there(vip) || vip->owner == SLOT_NONE ||
         vip->owner == reach_round_get_own_node_slot(prober->round)) {
         return false;
     }
-    if (first_probes_must_wait(&prober->first_probes, first_probes_get_rate(table), vip->owner,
-                               reach_round_get_current_tick(prober->round))) {
-        return true;
-    }
-    return first_probes_await_holder(table) &&
+    return reach_round_must_spare_owners(prober->round) &&
            (is_vip_moving(prober, slot) || is_taking_vips(prober, vip->owner));
 }
 
@@ -242,35 +248,13 @@ static void start_subnet_diagnosis(struct prober *prober, const struct addr *sil
     prober->silent_addr = *silent;
 }
 
-/*
- * Returns the slot from which the next VIP of the target's owner is chosen to be resolved again. The VIPs
- * take turns, but each one that has had its turn costs an ARP request a second. If there is no room for
- * these, one VIP stands for all while their owner does not reply either.
- */
-static unsigned get_next_in_turn(const struct prober *prober, const struct probe_target *target)
-{
-    unsigned last = (unsigned)prober->last_resolved[target->node][target->addr.family == 6].vip;
-    uint32_t reply_tick =
-        reach_neighbours_get_last_reply_tick(prober->neighbours, target->link, target->node);
-    bool is_owner_silent = reply_tick <= target->sent_tick;
-
-    return is_arp_limit_tight(prober) && is_owner_silent ? last : last + 1;
-}
-
 /* Queues a probe of the node that owns an unresponsive VIP, at that node's own address. */
 static void queue_owner_probe(struct prober *prober, const struct probe_target *target)
 {
-    unsigned next_in_turn = get_next_in_turn(prober, target);
-
     FOR_FIRST(suspect, prober->suspects, prober->n_suspects) {
-        if (suspect->node != target->node || suspect->addr.family != target->addr.family) {
-            continue;
+        if (suspect->node == target->node && suspect->addr.family == target->addr.family) {
+            return;
         }
-        unsigned distance = ((unsigned)target->vip - next_in_turn) % VIPS_MAX;
-        if (distance < ((unsigned)suspect->vip - next_in_turn) % VIPS_MAX) {
-            *suspect = *target;
-        }
-        return;
     }
     if (prober->n_suspects < SUSPECT_OWNERS_MAX) {
         prober->suspects[prober->n_suspects++] = *target;
@@ -295,10 +279,7 @@ static void probe_owner_address(struct prober *prober, const struct probe_target
                                  false); /* An echo that cannot be sent counts as lost. */
 }
 
-/*
- * Collects evidence on why VIPs do not reply: probes their owners and other nodes in the subnet, and makes
- * the kernel resolve the VIPs again by ARP or ND.
- */
+/* Collects evidence on why VIPs do not reply, by probing their owners and other hosts in the subnet. */
 static void diagnose_unresponsive_vips(struct prober *prober)
 {
     uint32_t tick = reach_round_get_current_tick(prober->round);
@@ -306,28 +287,19 @@ static void diagnose_unresponsive_vips(struct prober *prober)
                                           reach_round_get_own_node_slot(prober->round), &prober->silent_addr);
     bool is_subnet_suspect = prober->diagnose_until_tick != 0 &&
                              (int32_t)(prober->diagnose_until_tick - tick) >= 0 && link != SLOT_NONE;
-    struct resolve_list silent = {0};
 
     if ((!is_subnet_suspect && prober->n_suspects == 0) ||
         tick - prober->diagnosed_tick < PROBE_TIMEOUT_TICKS) {
         return;
     }
     prober->diagnosed_tick = tick;
-    if (!is_arp_limit_tight(prober)) {
-        silent.addrs[silent.n++] = prober->silent_addr;
-    }
     FOR_FIRST(suspect, prober->suspects, prober->n_suspects) {
         probe_owner_address(prober, suspect);
-        prober->last_resolved[suspect->node][suspect->addr.family == 6] = *suspect;
-        bool is_listed = silent.n > 0 && addr_equal(&suspect->addr, &silent.addrs[0]);
-        if (!is_listed && find_vip_state(prober, suspect)) {
-            silent.addrs[silent.n++] = suspect->addr;
-        }
     }
     prober->n_suspects = 0;
     if (is_subnet_suspect) {
         reach_probes_send_to_nodes(prober->probes, link, &prober->silent_addr);
-        reach_neighbours_take_snapshot(prober->neighbours, &silent);
+        reach_neighbours_take_snapshot(prober->neighbours);
     }
 }
 
@@ -349,49 +321,60 @@ static void add_failed_probe_result(struct prober *prober, const struct probe_ta
     reach_round_add_result(prober->round, target->vip, target->is_premature ? REACH_UNKNOWN : cause);
 }
 
-/*
- * Records the result for a VIP that has replied to no probe, if enough is known about the cause.
- * `has_owner_replied` says that the owner has replied to this kind of probe before.
- *
- * If a host still replies to ARP or ND for the VIP, a firewall may be dropping the probes.
- */
-static void report_unresponsive_vip(struct prober *prober, const struct probe_target *target,
-                                    bool has_owner_replied)
+/* Adds what the ARP checks show about a silent VIP. Returns false if its silence proves nothing yet. */
+static bool add_resolution(const struct prober *prober, const struct probe_target *target,
+                           struct silence *silence)
 {
-    struct vip_probe_state *state = &prober->vips[target->vip];
-    bool is_ipv6 = target->addr.family == 6;
-    enum host_presence presence = reach_neighbours_find_address(prober->neighbours, &target->addr);
+    const struct vip_probe_state *state = &prober->vips[target->vip];
+    const struct resolver_findings findings =
+        resolver_get_findings(prober->resolver, target, state->passes_echoes);
 
-    state->needs_tcp = false;
-    if (is_arp_loss_suspected(prober, target->node)) {
+    silence->other_mac = findings.has_other_mac;
+    switch (findings.resolution) {
+    case RESOLUTION_UNKNOWN:
+        return false;
+    case RESOLUTION_ANSWERED:
+        return state->has_syn_failed;
+    case RESOLUTION_BLOCKED:
+        silence->unfound = true;
+        return true;
+    case RESOLUTION_LOST:
+        silence->unfound = true;
+        return !silence->own; /* If the owner replies to echo requests, it is only ARP that does not pass. */
+    }
+    abort();
+}
+
+/* Records the result for a VIP that has replied to no probe, if enough is known about the cause. */
+static void report_unresponsive_vip(struct prober *prober, const struct probe_target *target)
+{
+    const struct vip_probe_state *state = &prober->vips[target->vip];
+    const struct reach_neighbours *neighbours = prober->neighbours;
+    int owner_link = find_owner_link(prober->context->table, target);
+    bool is_conclusive = true;
+    struct silence silence = {
+        .others =
+            reach_neighbours_any_node_replied(neighbours, target->link, target->node, LINK_PROOF_TICKS) ||
+            reach_neighbours_has_other_host_replied(neighbours, target->link, target->node),
+        .own =
+            owner_link != SLOT_NONE &&
+            prober->owner_reply_ticks[owner_link][target->node][target->addr.family == 6] > target->sent_tick,
+    };
+
+    if (resolver_can_check(prober->resolver, target)) {
+        is_conclusive = add_resolution(prober, target, &silence);
+    } else {
+        silence.answered = reach_neighbours_has_replied_to_echo(neighbours, target->link, target->node);
+        silence.unfound = state->is_unreachable;
+    }
+    log_unresponsive_vip(prober, target->vip, &silence);
+    if (is_conclusive) {
+        add_failed_probe_result(prober, target, reach_classify_timeout(&silence));
         return;
     }
-    if (presence == HOST_PRESENT) {
-        state->is_unreachable = false;
-    }
-    /*
-     * Only one VIP of each owner is resolved by ARP or ND at a time. Its result is used for the others too.
-     */
-    const struct probe_target *resolved = &prober->last_resolved[target->node][is_ipv6];
-    if (presence == HOST_UNKNOWN && find_vip_state(prober, resolved)) {
-        presence = reach_neighbours_find_address(prober->neighbours, &resolved->addr);
-    }
-
-    int owner_link = find_owner_link(prober->context->table, target);
-    struct silence silence = {
-        .others = reach_neighbours_any_node_replied(prober->neighbours, target->link, target->node,
-                                                    LINK_PROOF_TICKS),
-        .own = owner_link != SLOT_NONE &&
-               prober->owner_reply_ticks[owner_link][target->node][is_ipv6] > target->sent_tick,
-        .answered = has_owner_replied && presence == HOST_ABSENT,
-        .unfound = state->is_unreachable,
-    };
-    reach_neighbours_explain_silence(prober->neighbours, target->link, target->node, &target->addr, &silence);
-    log_unresponsive_vip(prober, target->vip, &silence);
-    if (silence.others && !state->is_unreachable && presence == HOST_UNKNOWN) {
-        return; /* By the next timeout the kernel will have resolved the address again. */
-    }
-    add_failed_probe_result(prober, target, reach_classify_timeout(&silence));
+    /* REACH_FILTERED counts only if the owner reports a fault of its own kernel. */
+    bool is_suspect = state->passes_echoes && (silence.others || silence.own);
+    add_failed_probe_result(prober, target, is_suspect ? REACH_FILTERED : REACH_UNKNOWN);
 }
 
 /* ---------------------------------------------------------------- The outcomes of probes */
@@ -426,6 +409,23 @@ static void report_replying_vip(struct prober *prober, const struct probe_target
     reach_round_add_result(prober->round, target->vip, has_gateway ? REACH_ANSWERED_FAR : REACH_ANSWERED);
 }
 
+/* Reports a VIP that has replied to an echo request. Clients reach it only if they can resolve it too. */
+static void report_echo_reply(struct prober *prober, const struct probe_target *target)
+{
+    enum resolution resolution = resolver_get_findings(prober->resolver, target, false).resolution;
+
+    if (resolution == RESOLUTION_BLOCKED || resolution == RESOLUTION_LOST) {
+        resolver_enqueue(prober->resolver, target->vip, RESOLVER_SUSPECTS);
+        reach_neighbours_record_reply(prober->neighbours, target->link, target->node);
+        add_failed_probe_result(prober, target,
+                                resolution == RESOLUTION_BLOCKED ? REACH_NOT_PASSED : REACH_FILTERED);
+        return;
+    }
+    resolver_enqueue(prober->resolver, target->vip,
+                     resolution == RESOLUTION_ANSWERED ? RESOLVER_HEALTHY : RESOLVER_PENDING);
+    report_replying_vip(prober, target);
+}
+
 static void on_echo_answered(void *ud, const struct probe_target *target, bool is_local)
 {
     struct prober *prober = ud;
@@ -438,19 +438,14 @@ static void on_echo_answered(void *ud, const struct probe_target *target, bool i
         }
         return;
     }
-    neighbour_upkeep_confirm(prober->context, &target->addr);
     if (state) {
-        if (state->has_replied) {
-            neighbour_upkeep_expire_if_due(&prober->upkeep, prober->context, &target->addr, tick,
-                                           &state->expiry_tick);
+        if (state->n_timeouts > 0 &&
+            resolver_get_findings(prober->resolver, target, false).resolution != RESOLUTION_ANSWERED) {
+            resolver_discard_resolution(prober->resolver, target->vip);
         }
-        if (!state->has_replied && state->n_timeouts > 0) {
-            record_late_reply(prober, target->node);
-        }
-        state->has_replied = true;
-        state->n_timeouts = 0;
-        state->is_unreachable = false;
-        report_replying_vip(prober, target);
+        *state = (struct vip_probe_state){
+            .passes_echoes = true, .is_probed = true, .claimed_by_other = state->claimed_by_other};
+        report_echo_reply(prober, target);
     } else if (target->vip == SLOT_NONE) {
         reach_neighbours_record_reply(prober->neighbours, target->link, target->node);
         if (target->owner_link != SLOT_NONE) {
@@ -476,24 +471,26 @@ static void on_echo_timed_out(void *ud, const struct probe_target *target)
     struct prober *prober = ud;
     struct vip_probe_state *state = find_vip_state(prober, target);
 
-    if (!state) {
+    if (!state || state->needs_tcp) {
         return;
+    }
+    if (state->n_timeouts == 0) {
+        resolver_discard_resolution(prober->resolver, target->vip);
     }
     state->n_timeouts = (uint8_t)MIN(state->n_timeouts + 1, PROBE_TIMEOUTS_MAX);
     reach_round_schedule_probe(prober->round, target->vip, 0, true);
-    if (is_arp_loss_suspected(prober, target->node)) {
-        return; /* A diagnosis would cause more ARP requests. */
-    }
     start_subnet_diagnosis(prober, &target->addr);
     queue_owner_probe(prober, target);
+    bool is_paced = resolver_can_check(prober->resolver, target);
+    if (is_paced) {
+        resolver_enqueue(prober->resolver, target->vip, RESOLVER_SUSPECTS);
+    }
     if (state->n_timeouts < PROBE_TIMEOUTS_MAX) {
         return;
     }
-    if (!state->is_unreachable && reach_probes_start_tcp(prober->probes, target)) {
-        return;
+    if (is_paced || state->is_unreachable || !reach_probes_start_tcp(prober->probes, target)) {
+        report_unresponsive_vip(prober, target);
     }
-    report_unresponsive_vip(
-        prober, target, reach_neighbours_has_replied_to_echo(prober->neighbours, target->link, target->node));
 }
 
 static void on_tcp_probe_finished(void *ud, const struct probe_target *target, bool is_answered)
@@ -506,11 +503,17 @@ static void on_tcp_probe_finished(void *ud, const struct probe_target *target, b
     }
     state->needs_tcp = is_answered;
     if (is_answered) {
+        state->has_syn_failed = false;
+        resolver_discard_resolution(prober->resolver, target->vip);
+        resolver_enqueue(prober->resolver, target->vip, RESOLVER_NO_QUEUE);
         report_replying_vip(prober, target);
+    } else if (resolver_can_check(prober->resolver, target)) {
+        /* The result follows with the timeout of the next echo request. */
+        state->has_syn_failed =
+            !target->is_premature && resolver_has_kernel_resolved(prober->resolver, target);
+        reach_round_schedule_probe(prober->round, target->vip, 0, true);
     } else {
-        uint32_t reply_tick =
-            reach_neighbours_get_last_reply_tick(prober->neighbours, target->link, target->node);
-        report_unresponsive_vip(prober, target, reply_tick != 0);
+        report_unresponsive_vip(prober, target);
     }
 }
 
@@ -560,48 +563,64 @@ void prober_record_neighbour_mac(struct prober *prober, const struct addr *addr,
 
 /* ---------------------------------------------------------------- Choosing the VIPs to probe in each tick */
 
-/* Probes the VIP of another node, if this node is one of those selected to probe it. Returns false if this
- * node is not selected, or has no interface for the probe. */
-static bool probe_remote_vip(struct prober *prober, int slot)
+/* Probes a VIP that replies only to SYNs. Returns false if an echo request has to be sent instead. */
+static bool probe_by_syn(struct prober *prober, const struct probe_target *target)
+{
+    if (!resolver_can_check(prober->resolver, target)) {
+        return reach_probes_start_tcp(prober->probes, target);
+    }
+    if (resolver_get_findings(prober->resolver, target, false).resolution == RESOLUTION_LOST) {
+        return false;
+    }
+    resolver_enqueue(prober->resolver, target->vip, RESOLVER_PENDING);
+    return true;
+}
+
+/* Sets the next hop of an echo request. Returns false if the request has to wait for an ARP check. */
+static bool choose_next_hop(struct prober *prober, struct probe_target *target)
 {
     const struct table *table = prober->context->table;
-    const struct vip *vip = &table->vips[slot];
-    int self = reach_round_get_own_node_slot(prober->round);
-    uint64_t probers = reach_select_probers(table, slot);
 
-    if (!has_bit(probers, self)) {
-        return false;
-    }
-    int link = reach_find_probe_interface(table, self, &vip->address.addr);
-    if (link == SLOT_NONE) {
-        return false;
-    }
-    const struct probe_target target = {.addr = vip->address.addr,
-                                        .vip = (int16_t)slot,
-                                        .move_index = vip->moved,
-                                        .node = vip->owner,
-                                        .link = (int16_t)link};
-    const struct vip_probe_state *state = &prober->vips[slot];
-    if (state->needs_tcp && reach_probes_start_tcp(prober->probes, &target)) {
+    if (!resolver_can_check(prober->resolver, target)) {
         return true;
     }
-    if (is_first_probe(state)) {
-        first_probes_record_probe(&prober->first_probes, first_probes_get_rate(table),
-                                  (unsigned)__builtin_popcountll(probers),
-                                  reach_round_get_current_tick(prober->round));
+    const struct resolver_findings findings = resolver_get_findings(prober->resolver, target, false);
+    if (findings.has_static_entry || findings.has_other_mac) {
+        return true; /* The probe must go where this host's clients go. */
     }
-    if (state->is_unreachable || is_first_probe(state)) {
-        /* The kernel probably has to resolve the address. */
-        (void)arp_budget_charge(prober->context->arp_budget, uv_now(prober->context->loop));
+    const struct addr owner = find_owner_address(table, target);
+    bool has_own_mac = table->vips[target->vip].settings.vmac != 0 || owner.family == 0;
+    if (has_own_mac && findings.resolution == RESOLUTION_UNKNOWN && !prober->vips[target->vip].is_probed) {
+        resolver_enqueue(prober->resolver, target->vip, RESOLVER_PENDING);
+        return false;
     }
+    if (!has_own_mac || findings.resolution == RESOLUTION_BLOCKED || findings.resolution == RESOLUTION_LOST) {
+        target->via = owner;
+    }
+    return true;
+}
+
+/* Probes the VIP of another node. Returns false if this node is not one of its probers. */
+static bool probe_remote_vip(struct prober *prober, int slot)
+{
+    struct vip_probe_state *state = &prober->vips[slot];
+    struct probe_target target;
+
+    if (!make_target(prober, slot, &target)) {
+        return false;
+    }
+    state->needs_tcp = state->needs_tcp && probe_by_syn(prober, &target);
+    if (state->needs_tcp || !choose_next_hop(prober, &target)) {
+        return true;
+    }
+    state->is_probed = true;
     if (!reach_probes_send_echo(prober->probes, &target, state->n_timeouts > 0)) {
         reach_round_add_result(prober->round, slot, REACH_UNKNOWN); /* This host has no route to the VIP. */
     }
     return true;
 }
 
-/* Without a quorum, nobody acts on a result, and the VIP is probably down. The kernel would then send an ARP
- * request for it each second, which a switch with a limit would pass instead of more urgent frames. */
+/* Without a quorum, nobody acts on a result, and the VIP is probably down. */
 static bool must_wait_for_quorum(const struct prober *prober, const struct vip *vip)
 {
     return vip->owner != reach_round_get_own_node_slot(prober->round) &&
@@ -614,7 +633,7 @@ static bool probe_vip_if_due(struct prober *prober, int slot)
     const struct vip *vip = &prober->context->table->vips[slot];
 
     if (!reach_round_is_probe_due(prober->round, slot) || must_wait_for_quorum(prober, vip) ||
-        must_first_probe_wait(prober, slot) || must_retry_wait(prober, slot)) {
+        must_first_probe_wait(prober, slot)) {
         return false;
     }
     reach_round_schedule_probe(prober->round, slot, PROBE_INTERVAL_TICKS, false);
@@ -648,18 +667,11 @@ static void probe_urgent_vips(struct prober *prober)
 
 static void probe_routine_vips(struct prober *prober)
 {
-    const struct table *table = prober->context->table;
-    bool is_batched = table->n_vips >= ROUTINE_BATCH_VIPS_MIN && table->settings.announce_rate == 0;
-    int n_ticks = is_batched ? ROUTINE_BATCH_TICKS : 1;
-    int end = table->vips_end;
-    int max_scanned = MIN(end, n_ticks * VIPS_SCANNED_PER_TICK);
-    int max_probed = n_ticks * ROUTINE_PROBES_PER_TICK;
+    int end = prober->context->table->vips_end;
+    int max_scanned = MIN(end, VIPS_SCANNED_PER_TICK);
     int n_probed = 0;
 
-    if (reach_round_get_current_tick(prober->round) % (uint32_t)n_ticks != 0) {
-        return;
-    }
-    for (int n_scanned = 0; n_scanned < max_scanned && n_probed < max_probed; n_scanned++) {
+    for (int n_scanned = 0; n_scanned < max_scanned && n_probed < ROUTINE_PROBES_PER_TICK; n_scanned++) {
         prober->last_routine_vip = prober->last_routine_vip + 1 < end ? prober->last_routine_vip + 1 : 0;
         if (probe_vip_if_due(prober, prober->last_routine_vip)) {
             n_probed++;
@@ -672,12 +684,12 @@ static void handle_vip_move(struct prober *prober, int slot)
     const struct table *table = prober->context->table;
     const struct vip *vip = &table->vips[slot];
 
-    prober->vips[slot] = (struct vip_probe_state){0};
+    bool passes_echoes = prober->vips[slot].passes_echoes && vip_is_there(vip) && !vip->fresh;
+    prober->vips[slot] = (struct vip_probe_state){.passes_echoes = passes_echoes};
+    resolver_forget_vip(prober->resolver, slot);
     self_check_forget_vip(prober->self_check, slot);
     if (vip_is_there(vip) && vip->owner != SLOT_NONE && !vip->settings.bgp) {
         prober->last_move_tick = reach_round_get_current_tick(prober->round);
-        first_probes_record_move(&prober->first_probes, first_probes_get_rate(table), vip->owner,
-                                 reach_round_get_current_tick(prober->round));
     }
 }
 
@@ -704,7 +716,6 @@ static void run_prober_tick(void *ud)
     if (!reach_round_begin_tick(prober->round)) {
         return;
     }
-    prober->n_paced_retries = 0;
     self_check_begin_tick(prober->self_check);
     reach_probes_poll(prober->probes);
     reset_state_of_moved_vips_and_links(prober);
@@ -713,6 +724,9 @@ static void run_prober_tick(void *ud)
         start_subnet_diagnosis(prober, in_silent_subnet);
     }
     diagnose_unresponsive_vips(prober);
+    if (core_has_quorum(prober->context->core, daemon_now())) {
+        resolver_poll(prober->resolver);
+    }
     probe_urgent_vips(prober);
     probe_routine_vips(prober);
     reach_round_end_tick(prober->round);
@@ -748,6 +762,8 @@ static const struct reach_probes_ops PROBES_OPS = {
     .own_reply_dropped = on_own_reply_dropped,
 };
 
+static const struct resolver_ops RESOLVER_OPS = {.take_turn = on_turn, .resolved = on_resolved};
+
 struct prober *prober_new(const struct context *context, struct own_report *own_report,
                           const struct packet_fence *fence, struct conflict_detector *conflict)
 {
@@ -760,6 +776,7 @@ struct prober *prober_new(const struct context *context, struct own_report *own_
     prober->neighbours = reach_neighbours_new(context, prober->round);
     prober->self_check = self_check_new(context, prober->round, prober->neighbours, conflict);
     prober->probes = reach_probes_new(context, prober->round, &PROBES_OPS, prober);
+    prober->resolver = resolver_new(context, prober->round, conflict, &RESOLVER_OPS, prober);
     const struct link_check_deps deps = {.own_report = own_report,
                                          .conflict = conflict,
                                          .round = prober->round,
@@ -773,6 +790,7 @@ struct prober *prober_new(const struct context *context, struct own_report *own_
 void prober_free(struct prober *prober)
 {
     link_check_free(prober->link_check);
+    resolver_free(prober->resolver);
     reach_probes_free(prober->probes);
     self_check_free(prober->self_check);
     reach_neighbours_free(prober->neighbours);
@@ -793,7 +811,6 @@ bool prober_open(struct prober *prober)
 void prober_close(struct prober *prober)
 {
     prober->is_open = false;
-    neighbour_upkeep_close(&prober->upkeep, prober->context);
     reach_neighbours_close(prober->neighbours);
     reach_probes_close(prober->probes);
     reach_round_close(prober->round);

@@ -32,6 +32,9 @@ void prober_tick_if_due(struct prober *prober);
 /* Records which MAC address has claimed the VIP of another node in ARP or ND. */
 void prober_record_vip_claim(struct prober *prober, int vip, const uint8_t mac[MAC_SIZE]);
 
+/* Passes a message of ARP or ND to the check that may be waiting for it. */
+void prober_handle_message(struct prober *prober, const struct arp_nd *message);
+
 /* Records that an ARP or ND packet has shown the MAC address of a host whose address is not a VIP. */
 void prober_record_neighbour_mac(struct prober *prober, const struct addr *addr, const uint8_t mac[MAC_SIZE]);
 

@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 
 #include "daemon/reach/self_check.h"
+#include "io/net/neighbours.h"
 #include "io/net/sockaddr.h"
 #include "ownership/standing/standing.h"
 
@@ -112,7 +113,8 @@ bool reach_probes_send_echo(struct reach_probes *probes, const struct probe_targ
     probe->target = stamp_target(probes, target);
     probe->token = daemon_random();
     const struct echo_tag tag = {.number = (uint16_t)number, .token = probe->token, .repeated = is_repeated};
-    int err = reach_round_send_echo(probes->round, &target->addr, NULL, &tag);
+    int err =
+        reach_round_send_echo(probes->round, &target->addr, &(struct echo_source){.via = target->via}, &tag);
     probe->is_outstanding = err == 0;
     log_probe_event(probes, target, "icmp", err == 0 ? "sent" : "cannot-send");
     return probe->is_outstanding;
@@ -217,6 +219,10 @@ static void finish_answered_echo_probe(struct reach_probes *probes, struct echo_
     if (probe && probe->is_outstanding) {
         probe->is_outstanding = false;
         log_probe_event(probes, &probe->target, "icmp", is_local ? "reply-from-this-host" : "reply");
+        if (!is_local) {
+            const struct probe_target *target = &probe->target;
+            neighbours_confirm(target->via.family != 0 ? &target->via : &target->addr);
+        }
         probes->ops->echo_answered(probes->ud, &probe->target, is_local);
     }
 }

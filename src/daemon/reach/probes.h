@@ -3,7 +3,7 @@
 
 /* Sends probes to VIPs and to other nodes' own addresses, and matches replies and timeouts to them.
  *
- * A probe is an ICMP echo through the kernel's normal routing, so it also tests the return path. Where a
+ * A probe is an ICMP echo request, whose reply also tests the return path. Where a
  * firewall may drop ICMP, it is an attempt to connect to the cluster's TCP port. */
 
 #include "daemon/context.h"
@@ -16,6 +16,7 @@
 struct probe_target
 {
     struct addr addr;
+    struct addr via;     /* An echo request goes to this neighbour's MAC address, unless the family is 0. */
     int16_t vip;         /* SLOT_NONE if `addr` is the node's own address */
     uint64_t move_index; /* log index of the VIP's last move when the probe was sent */
     int8_t node;         /* the VIP's owner, or the node that has `addr` */

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "table/arp_limit.h"
+
 #define RESULTS_MAX 1024
 #define MOVE_SETTLE_TICKS 3 /* The new owner of a VIP gets this long to add the address. */
 
@@ -92,6 +94,15 @@ int reach_round_get_own_node_slot(const struct reach_round *round)
 const struct node *reach_round_get_own_node(const struct reach_round *round)
 {
     return &round->context->table->nodes[round->own_slot];
+}
+
+bool reach_round_must_spare_owners(const struct reach_round *round)
+{
+    constexpr int PROMPT_VIPS_MAX = 2; /* An owner takes so many VIPs within a second. */
+    const struct table *table = round->context->table;
+
+    return table->n_vips > PROMPT_VIPS_MAX &&
+           arp_limit_applies(table->settings.announce_rate, arp_limit_count_vips(table));
 }
 
 uint64_t reach_round_get_vip_move_index(const struct reach_round *round, int vip)

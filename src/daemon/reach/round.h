@@ -50,6 +50,9 @@ int reach_round_get_own_node_slot(const struct reach_round *round);
 /* Returns this node's entry in the table. It is valid during a tick. */
 const struct node *reach_round_get_own_node(const struct reach_round *round);
 
+/* Returns whether ARP is limited, and taking the cluster's VIPs can use up an owner's budget for seconds. */
+bool reach_round_must_spare_owners(const struct reach_round *round);
+
 /* Returns the log index of the VIP's last move, as of the last reach_round_detect_vip_move(). */
 uint64_t reach_round_get_vip_move_index(const struct reach_round *round, int vip);
 

@@ -93,18 +93,12 @@ bool arp_budget_charge(struct arp_budget *budget, uint64_t now_ms)
     }
     /* A switch drops such a frame, so it leaves no debt. */
     budget->full_at_us = limit_us;
-    budget->overdrawn_ms = now_ms;
     return false;
 }
 
 uint64_t arp_budget_get_next_turn_ms(const struct arp_budget *budget, uint64_t last_ms)
 {
     return MIN(budget->full_at_us / 1000, last_ms + TURN_DELAY_MAX_MS);
-}
-
-bool arp_budget_was_overdrawn(const struct arp_budget *budget, uint64_t now_ms, uint64_t within_ms)
-{
-    return budget->overdrawn_ms != 0 && now_ms - budget->overdrawn_ms <= within_ms;
 }
 
 /* ---------------------------------------------------------------- Turns */

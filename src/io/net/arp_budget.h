@@ -34,8 +34,7 @@ struct arp_budget
     uint32_t n_announced_vips;
 
     uint64_t reserved_until_ms;
-    uint64_t full_at_us;   /* A switch's token bucket is full from this time on. */
-    uint64_t overdrawn_ms; /* the last time at which a frame found that bucket empty, or 0 */
+    uint64_t full_at_us; /* A switch's token bucket is full from this time on. */
     struct arp_slot
     {
         uint64_t number; /* the time, divided by the length of a slot */
@@ -86,8 +85,5 @@ uint32_t arp_budget_get_rate(uint32_t n_vips);
  * such frame. Other frames cannot make the result more than a second later than that.
  */
 uint64_t arp_budget_get_next_turn_ms(const struct arp_budget *budget, uint64_t last_ms);
-
-/* Returns whether a switch may have dropped a frame in the last `within_ms`. */
-bool arp_budget_was_overdrawn(const struct arp_budget *budget, uint64_t now_ms, uint64_t within_ms);
 
 #endif

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include <netinet/icmp6.h>
+#include <netinet/ip6.h>
 #include <netinet/ip_icmp.h>
 
 #include "wire/checksum.h"
@@ -20,6 +21,8 @@
 #define CONTROL_BUFFER_BYTES 512
 #define IPV4_HEADER_WORDS_MASK 0x0f
 #define IPV4_HEADER_WORD_BYTES 4
+
+constexpr uint32_t IPV6_VERSION_WORD = 0x60000000;
 
 /*
  * A packet is sent up to twice, because sendmsg() may fail with the pending error of an earlier packet
@@ -60,6 +63,7 @@ struct family_constants
     int recverr_option;
     int pktinfo_option;
     int pktinfo_type;
+    int hdrincl_option;
     uint8_t request_type;
     uint8_t reply_type;
 };
@@ -72,6 +76,7 @@ static const struct family_constants *get_family_constants(const struct echo *ec
         .recverr_option = IP_RECVERR,
         .pktinfo_option = IP_PKTINFO,
         .pktinfo_type = IP_PKTINFO,
+        .hdrincl_option = IP_HDRINCL,
         .request_type = ICMP_ECHO,
         .reply_type = ICMP_ECHOREPLY,
     };
@@ -81,6 +86,7 @@ static const struct family_constants *get_family_constants(const struct echo *ec
         .recverr_option = IPV6_RECVERR,
         .pktinfo_option = IPV6_RECVPKTINFO,
         .pktinfo_type = IPV6_PKTINFO,
+        .hdrincl_option = IPV6_HDRINCL,
         .request_type = ICMP6_ECHO_REQUEST,
         .reply_type = ICMP6_ECHO_REPLY,
     };
@@ -163,33 +169,120 @@ static void fill_pktinfo(const struct echo *echo, const struct echo_source *sour
     }
 }
 
-static int send_icmp_packet(const struct echo *echo, struct sockaddr_storage *to,
-                            const struct echo_source *source, struct echo_packet packet)
+static int send_parts(const struct echo *echo, struct sockaddr_storage *to, const struct echo_source *source,
+                      struct iovec *parts, size_t n_parts)
 {
     struct pktinfo_message info;
 
     fill_pktinfo(echo, source, &info);
-    size_t size = packet.retry_marker != 0 ? sizeof packet : PLAIN_PACKET_BYTES;
-    struct iovec vector = {.iov_base = &packet, .iov_len = size};
     const struct msghdr header = {
         .msg_name = to,
         .msg_namelen = sizeof *to,
-        .msg_iov = &vector,
-        .msg_iovlen = 1,
+        .msg_iov = parts,
+        .msg_iovlen = n_parts,
         .msg_control = &info,
         .msg_controllen = info.header.cmsg_len,
     };
-
-    packet.checksum = 0;
-    if (echo->family == 4) { /* The kernel computes the checksum of ICMPv6 itself. */
-        packet.checksum = htons(checksum_compute((const uint8_t *)&packet, size));
-    }
     for (int i = 0; i < SEND_ATTEMPTS; i++) {
         if (sendmsg(echo->fd, &header, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0) {
             return 0;
         }
     }
     return -errno;
+}
+
+static size_t get_packet_size(const struct echo_packet *packet)
+{
+    return packet->retry_marker != 0 ? sizeof *packet : PLAIN_PACKET_BYTES;
+}
+
+static int send_icmp_packet(const struct echo *echo, struct sockaddr_storage *to,
+                            const struct echo_source *source, struct echo_packet packet)
+{
+    size_t size = get_packet_size(&packet);
+
+    packet.checksum = 0;
+    if (echo->family == 4) { /* The kernel computes the checksum of ICMPv6 itself. */
+        packet.checksum = htons(checksum_compute((const uint8_t *)&packet, size));
+    }
+    return send_parts(echo, to, source, &(struct iovec){.iov_base = &packet, .iov_len = size}, 1);
+}
+
+union ip_header
+{
+    struct iphdr ipv4;
+    struct ip6_hdr ipv6;
+};
+
+/* Builds the packet's IP header and sets its checksum. Returns the size of the header. */
+static size_t build_ip_header(const struct addr *from, const struct addr *to, struct echo_packet *packet,
+                              union ip_header *ret)
+{
+    const uint8_t *bytes = (const uint8_t *)packet;
+    size_t size = get_packet_size(packet);
+
+    if (to->family == 4) {
+        /* The kernel fills in the length, the identification and the header's checksum. */
+        ret->ipv4 = (struct iphdr){.version = IPVERSION,
+                                   .ihl = sizeof ret->ipv4 / IPV4_HEADER_WORD_BYTES,
+                                   .ttl = IPDEFTTL,
+                                   .protocol = IPPROTO_ICMP};
+        memcpy(&ret->ipv4.saddr, from->bytes, sizeof ret->ipv4.saddr);
+        memcpy(&ret->ipv4.daddr, to->bytes, sizeof ret->ipv4.daddr);
+        packet->checksum = htons(checksum_compute(bytes, size));
+        return sizeof ret->ipv4;
+    }
+    ret->ipv6 = (struct ip6_hdr){.ip6_flow = htonl(IPV6_VERSION_WORD),
+                                 .ip6_plen = htons((uint16_t)size),
+                                 .ip6_nxt = IPPROTO_ICMPV6,
+                                 .ip6_hlim = IPDEFTTL};
+    memcpy(&ret->ipv6.ip6_src, from->bytes, sizeof ret->ipv6.ip6_src);
+    memcpy(&ret->ipv6.ip6_dst, to->bytes, sizeof ret->ipv6.ip6_dst);
+    packet->checksum = htons(checksum_with_addresses(from->bytes, to->bytes, IPPROTO_ICMPV6, bytes, size));
+    return sizeof ret->ipv6;
+}
+
+/* Finds the source address of a packet to `to`, which is `from` unless that is unset. Returns 0 or -errno. */
+static int find_source_address(const struct addr *from, const struct addr *to, struct endpoint *ret)
+{
+    const struct endpoint destination = {.addr = *to, .port = DISCARD_PORT};
+    AUTO_CLOSE int fd = socket_to(from->family != 0 ? from : nullptr, &destination, SOCK_DGRAM);
+
+    if (fd < 0) {
+        return fd;
+    }
+    return sockaddr_own(fd, ret);
+}
+
+/* Sends a request to source->via. If a packet brings its own IP header, Linux takes the address that
+ * sendmsg() gets for the next hop. */
+static int send_via_neighbour(const struct echo *echo, const struct addr *to,
+                              const struct echo_source *source, struct echo_packet packet)
+{
+    const struct family_constants *constants = get_family_constants(echo);
+    struct sockaddr_storage next_hop;
+    struct endpoint own;
+    union ip_header header;
+
+    int err = find_source_address(&source->from, to, &own);
+    if (err < 0) {
+        return err;
+    }
+    /* A host that has the address itself would drop the neighbour's reply, so it answers on loopback. */
+    const struct addr *via = addr_equal(&own.addr, to) ? to : &source->via;
+    (void)sockaddr_from_endpoint(&(struct endpoint){.addr = *via}, &next_hop);
+    size_t header_size = build_ip_header(&own.addr, to, &packet, &header);
+    struct iovec parts[] = {{.iov_base = &header, .iov_len = header_size},
+                            {.iov_base = &packet, .iov_len = get_packet_size(&packet)}};
+
+    err = socket_set(echo->fd, constants->level, constants->hdrincl_option, 1);
+    if (err < 0) {
+        return err;
+    }
+    err = send_parts(echo, &next_hop, source, parts, LENGTH(parts));
+    /* An option that could be set can be cleared too. */
+    (void)!socket_set(echo->fd, constants->level, constants->hdrincl_option, 0);
+    return err;
 }
 
 int echo_send(const struct echo *echo, const struct addr *to, const struct echo_source *source,
@@ -207,6 +300,9 @@ int echo_send(const struct echo *echo, const struct addr *to, const struct echo_
 
     if (echo->fd < 0) {
         return echo->fd;
+    }
+    if (source != nullptr && source->via.family != 0) {
+        return send_via_neighbour(echo, to, source, packet);
     }
     (void)sockaddr_from_endpoint(&(struct endpoint){.addr = *to}, &destination);
     return send_icmp_packet(echo, &destination, source != NULL ? source : &ANY_SOURCE, packet);

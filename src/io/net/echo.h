@@ -41,11 +41,16 @@ enum echo_outcome
 /* Opens the socket, and stores the result in echo->fd. Returns the descriptor or -errno. */
 NODISCARD int echo_open(struct echo *echo);
 
-/* The source address and the outgoing interface of a packet. The kernel chooses each field that is zero. */
+/* The source address, outgoing interface and next hop of a packet. The kernel chooses each field that is
+ * zero. */
 struct echo_source
 {
     struct addr from;
     unsigned ifindex;
+    /* The packet goes to the MAC address of this neighbour, so that the kernel does not resolve its
+     * destination. Unlike a frame from a packet socket, it passes connection tracking, without which a
+     * stateful firewall on this host would drop the reply. */
+    struct addr via;
 };
 
 /* Sends one echo request. `source` may be NULL. Returns 0, or -errno if nothing was sent. */

@@ -5,6 +5,7 @@
 
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
+#include "io/net/sockaddr.h"
 
 #define KNOWN (NUD_REACHABLE | NUD_STALE | NUD_DELAY | NUD_PROBE)
 
@@ -26,6 +27,17 @@ int neighbours_forget(unsigned ifindex, const struct addr *addr)
     int err = nlsock_send_change(deletion, NULL);
 
     return err == -ENOENT ? 0 : err;
+}
+
+void neighbours_confirm(const struct addr *addr)
+{
+    /* The C library has another name for the kernel's flag, with which a socket sends nothing. */
+    constexpr int MSG_PROBE = MSG_PROXY;
+    AUTO_CLOSE int fd = socket_to(nullptr, &(struct endpoint){.addr = *addr, .port = DISCARD_PORT}, SOCK_DGRAM);
+
+    if (fd >= 0) {
+        (void)send(fd, "", 0, MSG_CONFIRM | MSG_PROBE); /* After an error, the kernel verifies the entry itself. */
+    }
 }
 
 static bool read_neighbour(void *ud, const struct nlmsghdr *message)

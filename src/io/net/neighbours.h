@@ -17,6 +17,9 @@ NODISCARD int neighbours_retry_unresolved(const struct addr *addrs, unsigned n);
 /* The same for one address on one interface, without a search. Waits for the lock, too, as a change of an address does. */
 NODISCARD int neighbours_forget(unsigned ifindex, const struct addr *addr);
 
+/* Tells the kernel that the neighbour has just replied, so that it sends no request to verify its entry. An echo reply does not. */
+void neighbours_confirm(const struct addr *addr);
+
 struct neighbour
 {
     struct addr addr;

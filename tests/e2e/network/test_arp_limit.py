@@ -5,14 +5,17 @@ import re
 import pytest
 
 import kernel
-from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
+from cluster import CALM, PATIENCE_S, Cluster, ip, ip_batch, run, wait_until
 from gateways import filter_frames
+from networks import GATEWAYS, add_filter
 from pairs import Pair
-from reported import has_logged
+from reported import has_logged, list_findings
 from stories import cut_power
+from strict_switch import FRAMES_PER_S, record_frames
 from waits import after, eventually, stays
 
 PROBE_ROUND_S = 2
+BLOCKED_VIP_MOVE_S = 20  # A VIP that the probers take for blocked moves within this time.
 MANY_VIPS = pytest.param(50, 200, marks=pytest.mark.release)
 
 
@@ -26,6 +29,10 @@ def limit_arp(cluster, frames_per_s):
 def count_dropped_frames(cluster):
     rules = kernel.inside(cluster.bridge, lambda: run("nft", "list", "table", "bridge", "slow")).stdout
     return sum(map(int, re.findall(r"counter packets (\d+)", rules)))
+
+
+def pin_neighbours(netns, macs):
+    ip_batch([f"neigh replace {address} lladdr {mac} dev eth0 nud permanent" for address, mac in macs.items()], netns)
 
 
 def read_owners(cluster):
@@ -70,13 +77,91 @@ def test_healthy_vips_stay_on_their_node(frames_per_s, n_vips):
         owners = add_vips(cluster, n_vips)
         wait_until(lambda: all(row["reached"] for row in cluster["c"].rows("vip", "list")), "all VIPs are reached", every=0.5)
         assert read_owners(cluster) == owners
-        assert "arp-limited" in cluster["c"].vipctl_raw("doctor", "-o", "json").stdout
+
+
+def list_silent_vips(cluster, vips):
+    """Returns the VIPs from which the client gets no reply to a ping."""
+    return [vip for vip in vips if run("ip", "netns", "exec", cluster.client, "ping", "-c1", "-W2", vip, check=False).returncode != 0]
+
+
+def test_vips_stay_while_the_limit_passes_no_arp():
+    """The hosts know each other, and the client knows the VIPs, so it would lose a VIP that moved. The nodes' firewalls drop
+    echo replies that connection tracking does not expect."""
+    vips = ["10.77.2.1", "fd77::2:1"]
+    with Cluster(3, profile=CALM, separate=True) as cluster:
+        a, _, c = cluster.start().wait_formed()
+        for node in cluster:
+            add_filter(node.netns, "inet firewall", "input", "ct state established accept", "icmp type echo-reply drop",
+                       "icmpv6 type echo-reply drop")  # fmt: skip
+        a.vipctl("vip", "add", f"{vips[0]}/16", f"{vips[1]}/64", "--prefer", "a=100", "--wait")
+        for vip in vips:
+            cluster.move(vip, a)
+        eventually(lambda: [(row["owner"], row["reached"]) for row in c.rows("vip", "list")], [("a", True)] * 2, every=0.5)
+        eventually(lambda: list_silent_vips(cluster, vips), [])
+
+        client_mac = kernel.inside(cluster.client, lambda: run("ip", "-br", "link", "show", "eth0")).stdout.split()[2]
+        hosts = {address: node.mac() for node in cluster for address in (node.ip4, node.ip6)} | dict.fromkeys(GATEWAYS.values(), client_mac)
+        pin_neighbours(cluster.client, dict.fromkeys(vips, a.mac()))
+        for node in cluster:
+            pin_neighbours(node.netns, hosts)
+        add_filter(cluster.bridge, "bridge slow", "prerouting", "ether type arp drop", "icmpv6 type { 135, 136 } drop")
+        for node in cluster:
+            ip("-n", node.netns, "neigh", "flush", "dev", "eth0")
+        stays(lambda: list_silent_vips(cluster, vips), [], until=after(BLOCKED_VIP_MOVE_S), every=1)
+        assert set(read_owners(cluster).values()) == {"a"}
+
+
+@pytest.mark.release
+@pytest.mark.parametrize(
+    ("vip", "rule"), [("10.77.2.1/16", "arp saddr ip 10.77.2.1"), ("fd77::2:1/64", "icmpv6 type { 135, 136 } ip6 saddr fd77::2:1")]
+)
+def test_a_vip_moves_if_the_switch_blocks_only_its_arp(vip, rule):
+    with Cluster(3, profile=CALM, separate=True) as cluster:
+        a, _, c = cluster.start().wait_formed()
+        a.vipctl("vip", "add", vip, "--name", "web", "--prefer", "a=100", "--wait")
+        eventually(lambda: cluster.vip("web", at=c)["reached"], every=0.5)
+        add_filter(cluster.bridge, "bridge inspection", "prerouting", f"iifname p-a {rule} drop")
+        ip("-n", cluster.client, "neigh", "flush", "dev", "eth0")
+        eventually(lambda: list_silent_vips(cluster, [vip.split("/")[0]]), [])
+        assert cluster.owner("web") is not a
+
+
+@pytest.mark.release
+def test_doctor_notes_lost_arp_requests():
+    with Cluster(3, profile=CALM, separate=True) as cluster:
+        _, _, c = cluster.start().wait_formed()
+        add_filter(cluster.bridge, "bridge slow", "prerouting", "iifname p-c arp daddr ip 10.77.2.0/24 numgen inc mod 2 0 drop")
+        add_vips(cluster, 10)
+        eventually(lambda: list_findings(c, "arp-limited", "doctor"), every=0.5)
+
+
+@pytest.mark.release
+@pytest.mark.limit(600)
+def test_a_thousand_idle_vips_stay_behind_the_limit(say):
+    vips = [f"10.77.{2 + number // 250}.{1 + number % 250}" for number in range(1000)]
+    with Cluster(3, profile=None, separate=True) as cluster:
+        a, *_ = cluster.start().wait_formed()
+        limit_arp(cluster, FRAMES_PER_S)
+        a.vipctl("vip", "add", *(f"{vip}/16" for vip in vips))
+        eventually(lambda: sum(row["state"] == "held" for row in a.rows("vip", "list")), len(vips), every=1)
+        owners, sample = read_owners(cluster), vips[::50]
+        pin_neighbours(cluster.client, {vip: cluster[owners[vip]].mac() for vip in sample})
+
+        def watch_vips(seconds):
+            stays(lambda: read_owners(cluster) == owners, until=after(seconds), every=10, timeout=2 * seconds + PATIENCE_S)
+
+        watch_vips(240)
+        with record_frames(cluster.bridge) as frames:
+            watch_vips(60)
+        rates = {node.name: len(frames[f"p-{node.name}"]) / 60 for node in cluster}
+        say(f"ARP frames a second in the last minute: {rates}")
+        assert list_silent_vips(cluster, sample) == []
 
 
 @pytest.mark.release
 @pytest.mark.parametrize("n_nodes", [2, 3])
 def test_a_drain_with_an_announcement_rate_stays_within_the_limit(n_nodes):
-    """The old owner's kernel has to resolve each VIP to probe it, and the new owner's kernel replies."""
+    """The old owner checks each VIP by ARP, and the new owner's kernel replies."""
     with Cluster(n_nodes, profile=CALM, separate=True) as cluster:
         cluster.start().wait_formed()
         a = cluster["a"]

@@ -17,11 +17,9 @@ static void test_a_flood_is_noted_and_leaves_no_debt(void **state)
     struct arp_budget budget = {0};
 
     for (int i = 0; i < 1000; i++) {
-        assert_int_equal(arp_budget_was_overdrawn(&budget, START_MS, 0), i > ARP_BUDGET_BURST);
         assert_int_equal(arp_budget_charge(&budget, START_MS), i < ARP_BUDGET_BURST);
     }
     assert_true(arp_budget_charge(&budget, START_MS + 100));
-    assert_false(arp_budget_was_overdrawn(&budget, START_MS + 100, 99));
 }
 
 /* Returns how long `n_frames` frames take that wait for their turns. */
