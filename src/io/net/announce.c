@@ -7,8 +7,8 @@
  *
  * Happy path: start sends the first announcement at once and puts the VIP into the heap; the timer, which stands at the
  * earliest time of the heap, takes what is due, at most VIPS_PER_TURN, and sends it.
- * After the burst a VIP comes up once in refresh_ms: at rest 10,000 VIPs cost 10,000 heap steps a
- * refresh and nothing between. What goes out first, for a VIP that came or on an interface that came back, goes as soon
+ * After the burst a VIP comes up once in refresh_ms, or less often if there are many, and costs nothing
+ * between. What goes out first, for a VIP that came or on an interface that came back, goes as soon
  * as it can and before all else; repeats are paced, for they are broadcasts that every host of the link has to take in,
  * and those of 10,000 VIPs at once would crowd out the heartbeats on the way. While first ones still come, repeats go more
  * slowly: the time is for the VIPs that nobody has heard of yet. Repeats of many VIPs come in another order each time, for a switch that drops
@@ -42,8 +42,10 @@
 #define SOON 1    /* ... and behind these: the users of the VIP */
 #define SPREAD_MS 10      /* for each VIP, over which repeats are spread, up to their interval */
 #define FIRST_DOUBT_MS 1000
-#define DOUBT_MS 15000    /* from one question for other hosts that have the VIP to the next ... */
-#define DOUBT_EACH_MS 100 /* ... but so long for each VIP: not more than ten a second */
+#define DOUBT_MS 15000 /* from one question for other hosts that have the VIP to the next */
+/* A node with more VIPs than these takes longer for a round, so that its frames at rest do not grow with their number. */
+#define DOUBTS_PER_PERIOD 30
+#define REFRESHES_PER_PERIOD 120
 /* From this number on, the VIPs' frames at rest go out together. */
 #define BATCHED_VIPS_MIN 128
 #define BATCH_MS 1000 /* Switches limit the frames of a second, so they drop no more than without batches. */
@@ -402,10 +404,16 @@ static bool is_batching(const struct announce *an)
 
 /* Returns the loop time at which a periodic frame of the VIP is due again. Each frame wakes every node on the link, so those of many VIPs
  * are advanced to common times. */
-static uint64_t schedule_periodic_frame(const struct announce *an, uint16_t key, uint64_t period_ms)
+static uint64_t schedule_periodic_frame(const struct announce *an, uint16_t key, uint64_t period_ms, uint32_t n_per_period)
 {
-    uint64_t due_ms = uv_now(an->handles.loop) + early(key, period_ms);
+    uint64_t now_ms = uv_now(an->handles.loop);
+    uint64_t due_ms = now_ms + early(key, period_ms);
 
+    if (an->stats.active > n_per_period) {
+        /* The mean delay is what the excess VIPs need. It varies, so that VIPs that came together do not stay together. */
+        uint64_t excess_ms = period_ms * (an->stats.active - n_per_period) / n_per_period;
+        due_ms += scatter(key, (uint32_t)now_ms, 2 * excess_ms);
+    }
     if (is_batching(an) && period_ms >= 4 * BATCH_MS) {
         due_ms -= due_ms % BATCH_MS;
     }
@@ -467,7 +475,7 @@ static void plan_follow_ups(const struct announce *an, struct vip_entry *vip)
 static void go_on(struct announce *an, uint16_t key, int parts)
 {
     struct vip_entry *vip = entry_of(an, key);
-    uint64_t now = uv_now(an->handles.loop), doubt_ms = (uint64_t)an->stats.active * DOUBT_EACH_MS;
+    uint64_t now = uv_now(an->handles.loop);
     if (parts & ANNOUNCES) {
         int n_sent_before_users = is_crowded(an) ? 2 : 1;
         bool are_users_due = vip->left > 0 && burst_count(vip) - vip->left + 1 == n_sent_before_users;
@@ -478,10 +486,10 @@ static void go_on(struct announce *an, uint16_t key, int parts)
         vip->left = (uint16_t)(vip->left > 0 ? vip->left - 1 : 0);
         bool may_users_take_long = arp_budget_is_limited(an->budget, now) && !is_crowded(an);
         vip->interrupt_ms = vip->left > 0 && may_users_take_long ? now + interval_of(an, key) : UINT64_MAX;
-        vip->refresh_ms = vip->burst.refresh_ms > 0 ? schedule_periodic_frame(an, key, vip->burst.refresh_ms) : UINT64_MAX;
+        vip->refresh_ms = vip->burst.refresh_ms > 0 ? schedule_periodic_frame(an, key, vip->burst.refresh_ms, REFRESHES_PER_PERIOD) : UINT64_MAX;
     }
     if (parts & DOUBTS) {
-        vip->doubt_ms = schedule_periodic_frame(an, key, MAX(doubt_ms, DOUBT_MS));
+        vip->doubt_ms = schedule_periodic_frame(an, key, DOUBT_MS, DOUBTS_PER_PERIOD);
         vip->has_doubted = true;
     }
     if (parts & ASKS_USERS) {

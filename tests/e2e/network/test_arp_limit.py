@@ -156,6 +156,7 @@ def test_a_thousand_idle_vips_stay_behind_the_limit(say):
         rates = {node.name: len(frames[f"p-{node.name}"]) / 60 for node in cluster}
         say(f"ARP frames a second in the last minute: {rates}")
         assert list_silent_vips(cluster, sample) == []
+        assert max(rates.values()) < FRAMES_PER_S
 
 
 @pytest.mark.release
