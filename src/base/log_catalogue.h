@@ -139,5 +139,5 @@ X(UNIT_REFUSES_CLIENTS, LOG_NOTE, "nftables cannot be used, so new TCP connectio
 X(PROBE, LOG_TRACE, "reachability probe", "")
 X(PROBE_VERDICT, LOG_TRACE, "this node reports to the leader whether a VIP is reachable", "")
 X(PROBE_SILENCE, LOG_TRACE, "a VIP does not reply to probes; these facts decide what this node reports to the leader", "")
-X(PROBE_LOSS, LOG_NOTE, "many VIPs of a node reply only late, as behind a switch that limits ARP; timeouts do not count while more of them begin to reply", "")
+X(PROBE_LOSS, LOG_NOTE, "ARP requests for VIPs get lost, as behind a switch that limits ARP; that does not count against the VIPs", "")
 X(PROBE_LINK, LOG_TRACE, "this node reports to the leader whether any host replies on an interface", "")

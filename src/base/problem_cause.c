@@ -280,7 +280,7 @@ static const struct problem_cause_row CAUSES[] = {
     /** A node [cannot keep the connections](../configure/connections.md#connections-that-are-not-kept) of some
        stateless VIPs at a move. The message names them, and the reason. This is a note. */
     [PROBLEM_KEEPING_UNSUPPORTED] = {"keeping-unsupported", "connections", SILENT},
-    /** In the last hour, many VIPs have replied to the node's probes only late, as behind [a switch that
+    /** In the last hour, the node's ARP requests for VIPs have got lost, as behind [a switch that
      * limits ARP](../design/reachability.md#a-switch-that-limits-arp). This is a note. */
     [PROBLEM_ARP_LIMITED] = {"arp-limited", "reach", SILENT},
     /** A hook cannot be run, has failed, or was skipped on a node. */

@@ -144,7 +144,7 @@ const struct attribute SETTING_ATTRIBUTES[] = {
     {"announce.interval", 0, &ATTRIBUTE_TIME, MEMBER(settings, announce_interval_ms), .min = 10, .max = 60000, .standard = 200,
      .help = "time between the announcements of a burst"},
     {"announce.refresh", 0, &ATTRIBUTE_TIME, MEMBER(settings, announce_refresh_ms), .min = 1000, .max = REFRESH_MAX_MS, .standard = 60000,
-     .or_zero = true, .expected = "0s (never), or a time from 1s to 1d", .help = "how often a held VIP is announced again"},
+     .or_zero = true, .expected = "0s (never), or a time from 1s to 1d", .help = "how often a held VIP is announced again, or less often on a node with more than 120 VIPs"},
     /** A node sends at most this many announcements and probes of new VIPs per second, for switches that
      * limit ARP. With `0`, only a cluster with up to eight VIPs has
      * [a limit](../design/addresses.md#the-budget). */
