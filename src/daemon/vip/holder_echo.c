@@ -5,6 +5,7 @@
 #include "daemon/vip/holder_syn.h"
 #include "io/net/echo.h"
 #include "io/process/handles.h"
+#include "ownership/holder/stateless/link_decision.h"
 
 #define ECHOES_PER_TURN 64
 
@@ -32,7 +33,8 @@ void holder_echo_send(struct holder_echo *echo, int vip)
     const struct echo_source source = {.ifindex = netlink_index(context->netlink, link->name)};
     /* A request that cannot be sent counts as unanswered. */
     (void)!echo_send(&echo->sockets[addr->family == 6], addr, &source, &tag);
-    if (bitset_test(echo->is_unanswered, vip) && !netlink_has(context->netlink, addr)) {
+    if (bitset_test(echo->is_unanswered, vip) && !netlink_has(context->netlink, addr) &&
+        link_decision_trusts_syn(context->core, (unsigned)vip, daemon_now())) {
         holder_syn_send(echo->syn, addr, source.ifindex); /* A firewall may block pings. */
     }
     bitset_assign(echo->is_unanswered, vip, true);

@@ -89,6 +89,13 @@ class Situation(DaemonStage):
             add_filter(node.netns, "inet egress", "output", ACCEPT_ND, f"{'ip6' if self.family == 6 else 'ip'} daddr {self.vip} reject")
 
     @verb
+    def reset_connections(self):
+        """Each node's own firewall passes pings, and resets that node's connections to the VIP in the name of the holder."""
+        rule = f"{'ip6' if self.family == 6 else 'ip'} daddr {self.vip} meta l4proto tcp reject with tcp reset"
+        for node in self.network:
+            add_filter(node.netns, "inet egress", "output", rule)
+
+    @verb
     def limit_arp(self):
         """The story fails if the switch shuts a port down."""
         self.stack.enter_context(StrictSwitch(self.network))
@@ -230,6 +237,7 @@ ROWS = {
     "daemon-stalls-without-pings": "block_pings; form; stall a 0.3; expect_no_move",
     "standby-pauses-without-pings": "block_pings; start_pausable b; form; pause_after_syn; stall a 0.3; expect_no_move; expect_pause",
     "power-loss-while-standbys-reject": "reject_requests; form; cut_power a; expect_one_move",
+    "power-loss-while-standbys-reset": "reset_connections; form; cut_power a; expect_one_move",
     "heartbeats-lost": "form; partition a; expect_no_move",
     "heartbeats-lost-without-pings": "block_pings; form; partition a; expect_no_move",
     "heartbeats-lost-behind-port-filters": "port_filters; form; partition a; expect_no_move",

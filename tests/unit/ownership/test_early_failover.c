@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
+#include "ownership/holder/stateless/link_decision.h"
 #include "table/timing.h"
 
 #define VIP 0
@@ -25,6 +26,7 @@ enum answer_kind
     KERNEL_ANSWERS,
     DAEMON_ANSWERS,
     ARP_CACHE_ANSWERS,
+    SYN_IS_RESET,
 };
 
 struct story
@@ -111,9 +113,10 @@ static void answer_as_owner(struct bed *bed, enum answer_kind kind)
     const struct addr *vip = &bed->table->vips[VIP].address.addr;
     const struct beacon beacon = {.report.held = {.n_bytes = 1, .bytes = {1u << VIP | 1u << OTHER_VIP}}};
     const uint8_t *mac = bed->table->nodes[OWNER].links[0].mac;
+    bool is_reset = kind == SYN_IS_RESET && link_decision_trusts_syn(bed->core, VIP, bed->now);
     struct event event;
 
-    if (kind == KERNEL_ANSWERS && bed_count(bed, ACT_ECHO) > 0) {
+    if ((kind == KERNEL_ANSWERS || is_reset) && bed_count(bed, ACT_ECHO) > 0) {
         event = (struct event){.type = EV_ECHO, .echo = *vip};
     } else if (kind == DAEMON_ANSWERS && bed_count(bed, ACT_BEACON) > 0) {
         event = (struct event){.type = EV_BEACON, .beacon = {.target = *vip, .content = &beacon}};
@@ -212,6 +215,32 @@ static void test_when_a_vip_is_taken_early(void **state)
                                   : taken_ms != NEVER_TAKEN) {
             fail_msg("%s The VIP was taken after %d ms.", story->name, taken_ms);
         }
+    }
+}
+
+static void test_a_reset_holds_a_failover_back_until_the_holder_stops_serving_by_itself(void **state)
+{
+    static const struct
+    {
+        uint32_t lease_ms;
+        uint64_t link_holdings;
+        int end_ms;
+    } CASES[] = {{.lease_ms = 450, .end_ms = 450},
+                 {.lease_ms = 2000, .end_ms = 2000},
+                 {.link_holdings = 1u << VIP, .end_ms = 1000}};
+
+    FOR_ALL(row, CASES) {
+        struct bed *bed = open_cluster(2);
+        unsigned n_beacons;
+
+        receive_heartbeats(bed);
+        struct heartbeat beat = make_heartbeat(bed, OWNER);
+        beat.lease_ms = row->lease_ms;
+        beat.link_holdings = row->link_holdings;
+        bed_hear(bed, &beat);
+        int taken_ms = observe_silence(bed, SYN_IS_RESET, row->end_ms + OBSERVATION_MS, &n_beacons);
+        bed_close(bed);
+        assert_in_range(taken_ms, row->end_ms, row->end_ms + EARLY_MS);
     }
 }
 
@@ -504,6 +533,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_when_a_vip_is_taken_early),
+        cmocka_unit_test(test_a_reset_holds_a_failover_back_until_the_holder_stops_serving_by_itself),
         cmocka_unit_test(test_one_bid_stands_for_all_vips_of_a_link),
         cmocka_unit_test(test_of_several_nodes_only_the_successor_takes_a_vip),
         cmocka_unit_test(test_an_owner_with_a_successor_requests_a_lease_that_bridges_a_stall),

@@ -10,6 +10,7 @@
 #include "ownership/holder/stateless/link_requests.h"
 #include "ownership/holder/stateless/link_scan.h"
 #include "ownership/holder/stateless/link_scope.h"
+#include "ownership/holder/stateless/link_sightings.h"
 
 #define SCAN_INTERVAL_NS (50 * MS)
 /* With thousands of VIPs, the scans are further apart, and even news waits a little. */
@@ -212,6 +213,24 @@ uint64_t core_get_link_holder_ms(const struct core *core, const struct addr *add
 bool link_decision_holds_vip(const struct core *core, unsigned vip, time_ns now)
 {
     return now < core->link.deadline && core_holds_by_link(core, (int)vip);
+}
+
+bool link_decision_trusts_syn(const struct core *core, unsigned vip, time_ns now)
+{
+    const struct link_watch *watch = &core->link.watches[vip];
+
+    if (watch->holder == SLOT_NONE || watch->holder == core->slot) {
+        return false;
+    }
+    const struct hearing *hearing = &core->hearing[watch->holder];
+    /* A holder that is known only by its frames may have run until its next beacon was due. */
+    if (watch->sighting.at > hearing->heard) {
+        return now < watch->sighting.at + LINK_SIGHTING_NS + DEADLINE_NS;
+    }
+    if (stateless_is_in_holdings(hearing->last.link_holdings, vip)) {
+        return now < hearing->heard + DEADLINE_NS;
+    }
+    return core_node_lease_ms(core, watch->holder, now) > 0;
 }
 
 bool link_decision_blocks_vip(const struct core *core, unsigned vip, time_ns now)

@@ -16,6 +16,10 @@ void link_decision_step(struct core *core, time_ns now, struct actions *actions)
 /* Returns whether this node may hold the VIP by the link's decision, and the deadline has not passed. */
 bool link_decision_holds_vip(const struct core *core, unsigned vip, time_ns now);
 
+/* Returns whether the answer to a SYN would show that the VIP's last holder serves. A firewall answers in the
+ * name of a dead host, so that is only so until the holder's lease or deadline ends. */
+bool link_decision_trusts_syn(const struct core *core, unsigned vip, time_ns now);
+
 /* Returns whether this node must not hold the VIP under its lease, because it leaves it to a fitter node.
  * Under a lease that it continues alone, that is also so if it may not hold the VIP or has yielded it. */
 bool link_decision_blocks_vip(const struct core *core, unsigned vip, time_ns now);
