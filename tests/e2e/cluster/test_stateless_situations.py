@@ -227,6 +227,7 @@ ROWS = {
     "power-loss-behind-arp-cache": "arp_cache; form; cut_power a; expect_one_move",
     "power-loss-without-pings": "block_pings; form; cut_power a; expect_one_move",
     "power-loss-after-lost-heartbeats": "form; partition a; expect_no_move 2; cut_power a; expect_one_move",
+    "quorum-lost-with-fast-timing": "form; vipctl settings set timing=fast; wait 2; cut_power c; wait 2; cut_power b; expect_no_move",
     "firewall-drops-everything": "form; drop_everything a; expect_one_move",
     "firewall-drops-incoming": "form; drop_incoming a; expect_one_move",
     "firewall-and-gateway-without-pings": "silence_gateway; form; drop_everything a; expect_one_move",
@@ -257,7 +258,12 @@ ROWS = {
     "one-announcement-answers-all-bids": "form; limit_arp; firewall b; firewall c; expect_no_move 6",
 }
 ROWS_FOR_PAIR = {"standby-pauses-without-pings"}
-ROWS_FOR_THREE = {"parted-standbys-and-dead-holder", "parted-standbys-and-unfit-holder", "one-announcement-answers-all-bids"}
+ROWS_FOR_THREE = {
+    "quorum-lost-with-fast-timing",
+    "parted-standbys-and-dead-holder",
+    "parted-standbys-and-unfit-holder",
+    "one-announcement-answers-all-bids",
+}
 # In these rows it matters that the VIP's MAC address does not show its holder.
 ROWS_WITH_VMAC = {
     "power-loss",

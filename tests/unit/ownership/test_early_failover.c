@@ -387,6 +387,30 @@ static void test_a_request_during_which_this_node_stalls_is_no_evidence(void **s
     bed_close(bed);
 }
 
+static void test_an_owner_keeps_its_address_when_its_lease_ends_with_any_timing(void **state)
+{
+    for (int step = 0; step < TIMING_STEPS_N; step++) {
+        struct bed *bed = bed_open_with(2, timing_get_step(step));
+        struct report report = bed_report(0, true);
+
+        bed->has_exact_fence = true;
+        add_stateless_vip(bed, VIP);
+        bed_move(bed, VIP, 0);
+        bed_caught_up(bed);
+        bed_step(bed, (struct event){.type = EV_LINKS, .report = &report});
+        receive_heartbeats(bed);
+        bed_kernel(bed, VIP, true);
+        receive_heartbeats(bed);
+        assert_false(core_holds_by_link(bed->core, VIP));
+        while (core_is_leased(bed->core, bed->now + MS)) {
+            bed->now += MS;
+            bed_step(bed, (struct event){.type = EV_TIMER});
+        }
+        assert_true(core_holds_by_link(bed->core, VIP));
+        bed_close(bed);
+    }
+}
+
 /* ---------------------------------------------------------------- Relaxed heartbeats */
 
 #define SETTLE_MS 3000
@@ -539,6 +563,7 @@ int main(void)
         cmocka_unit_test(test_an_owner_with_a_successor_requests_a_lease_that_bridges_a_stall),
         cmocka_unit_test(test_an_unheard_owner_is_asked_once_a_second_and_reported_until_it_falls_silent),
         cmocka_unit_test(test_a_request_during_which_this_node_stalls_is_no_evidence),
+        cmocka_unit_test(test_an_owner_keeps_its_address_when_its_lease_ends_with_any_timing),
         cmocka_unit_test(test_only_the_first_successor_hears_an_idle_owner_at_the_brisk_interval),
         cmocka_unit_test(test_a_node_without_vips_repeats_nothing),
         cmocka_unit_test(test_a_vip_that_waits_for_the_lease_keeps_heartbeats_brisk),

@@ -6,10 +6,10 @@
 #include "ownership/holder/rival.h"
 #include "ownership/holder/stateless/link_reports.h"
 
-/* The leader may fence this node shortly before its lease ends, and the VIPs must be kept by then. */
-#define LEAD_NS (125 * MS)
-/* A shorter lease ends too often for that, so its VIPs move with it. */
-#define UNRENEWED_MIN_NS (TIMING_PATIENT_TIMEOUT_MS * MS - LEAD_NS)
+/* The leader may fence this node shortly before its lease ends, and the VIPs must be kept by then. The lead
+ * is a part of the lease, so that a short lease is still renewed in time. */
+constexpr time_ns LEAD_MAX_NS = 125 * MS;
+constexpr unsigned LEAD_DIVISOR = 3;
 
 bool link_has_quorum_lease(const struct core *core, time_ns now)
 {
@@ -19,8 +19,9 @@ bool link_has_quorum_lease(const struct core *core, time_ns now)
 time_ns link_attendance_get_continuation(const struct core *core)
 {
     time_ns end = MIN(core->lease.end, core->lease.supported_until);
+    time_ns length = end - MIN(end, core->lease.supported);
 
-    return MAX(core->lease.supported + UNRENEWED_MIN_NS, end - MIN(end, LEAD_NS));
+    return end - MIN(length / LEAD_DIVISOR, LEAD_MAX_NS);
 }
 
 /* A node that does not vote receives no heartbeats, so it relies on the quorum that renews its own lease. */
