@@ -27,7 +27,7 @@ static void send_echoes(struct isolation *isolation, const struct context *conte
     }
     const struct echo_tag tag = {.number = ECHO_TO_ROUTER, .token = isolation->token};
     FOR_FIRST(link, self->links, self->n_links) {
-        for (int i = 0; i < link->n_hops && n_gateways < PINGED_GATEWAYS_MAX; i++) {
+        for (int i = 0; i < link->n_hops && n_gateways < PINGED_GATEWAYS_MAX && !isolation->is_cut_off; i++) {
             const struct echo_source source = {.ifindex = netlink_index(context->netlink, link->name)};
 
             /* A request that the firewall rejects counts as unanswered. */
@@ -45,7 +45,7 @@ static void send_echoes(struct isolation *isolation, const struct context *conte
     if (!isolation->was_lost_before && !core_has_quorum(context->core, daemon_now())) {
         isolation->n_missed = (uint8_t)MIN(isolation->n_missed, UNANSWERED_MAX + 1);
     }
-    if (n_gateways == 0) {
+    if (n_gateways == 0 && !isolation->is_cut_off) {
         isolation->has_replied = false;
     }
 }
@@ -81,7 +81,8 @@ static void watch_clients(struct isolation *isolation, const struct context *con
 {
     bool has_gateway =
         isolation->has_replied && !are_gateways_silent(isolation) && !isolation->was_lost_before;
-    bool is_in_doubt = isolation->is_needed && !has_gateway && !core_has_quorum(context->core, daemon_now());
+    bool is_in_doubt =
+        isolation->families != 0 && !has_gateway && !core_has_quorum(context->core, daemon_now());
     const struct fence_traffic traffic = fence_take_traffic(fence, is_in_doubt);
 
     if (!is_in_doubt || traffic.has_sent) {
@@ -91,8 +92,38 @@ static void watch_clients(struct isolation *isolation, const struct context *con
     }
 }
 
+static void survey_vips(struct isolation *isolation, const struct table *table)
+{
+    isolation->table_changed = table->changed;
+    isolation->families = 0;
+    isolation->owners = 0;
+    FOR_VIPS(slot, vip, table) {
+        if (!stateless_applies_to_vip(table, vip)) {
+            continue;
+        }
+        isolation->families |= link_family_bit(vip->address.addr.family);
+        if (vip->owner != SLOT_NONE) {
+            isolation->owners |= UINT64_C(1) << vip->owner;
+        }
+    }
+}
+
+/* A gateway would still answer requests from the VIP's address, so a node that is cut off sends none. */
+static void watch_uplinks(struct isolation *isolation, const struct report *report, bool is_holder)
+{
+    uint8_t losses = uplinks_find_losses(&isolation->uplinks, report->links, report->n_links);
+    bool is_cut_off = (losses & isolation->families) != 0 && (is_holder || isolation->is_cut_off);
+
+    if (is_cut_off == isolation->is_cut_off) {
+        return;
+    }
+    isolation->is_cut_off = is_cut_off;
+    isolation->has_replied = is_cut_off;
+    isolation->sent_tick = 0;
+}
+
 void isolation_poll(struct isolation *isolation, const struct context *context, struct fence *fence,
-                    const struct reach_round *round)
+                    const struct reach_round *round, const struct report *report)
 {
     bool is_parted = is_cluster_parted(context);
 
@@ -103,13 +134,15 @@ void isolation_poll(struct isolation *isolation, const struct context *context, 
         isolation->was_lost_before = isolation->n_missed > MISSED_MAX;
     }
     if (context->table->changed != isolation->table_changed) {
-        isolation->table_changed = context->table->changed;
-        isolation->is_needed = stateless_is_used(context->table);
+        survey_vips(isolation, context->table);
         if (!isolation->has_replied) {
             isolation->sent_tick = 0; /* The change may have added a gateway. */
         }
     }
-    if (isolation->is_needed &&
+    bool is_holder = has_bit(isolation->owners, reach_round_get_own_node_slot(round)) ||
+                     core_holds_any_by_link(context->core);
+    watch_uplinks(isolation, report, is_holder);
+    if (isolation->families != 0 &&
         !reach_round_is_tick_recent(round, isolation->sent_tick, get_interval_ticks(isolation) - 1)) {
         send_echoes(isolation, context, round);
     }
@@ -131,7 +164,7 @@ void isolation_poll(struct isolation *isolation, const struct context *context, 
 
 enum gateway_contact isolation_get_contact(const struct isolation *isolation)
 {
-    if (!isolation->is_needed || !isolation->has_replied || isolation->n_owed_replies == 0) {
+    if (isolation->families == 0 || !isolation->has_replied || isolation->n_owed_replies == 0) {
         return GATEWAY_CONTACT_GOOD;
     }
     return isolation->n_missed > MISSED_MAX ? GATEWAY_CONTACT_LOST : GATEWAY_CONTACT_DOUBTFUL;

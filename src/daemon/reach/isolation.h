@@ -6,6 +6,7 @@
 
 #include "daemon/context.h"
 #include "daemon/reach/round.h"
+#include "daemon/reach/uplinks.h"
 #include "io/fence/ebpf/fence.h"
 
 /* What is known about the replies of this node's gateways and VIPs. It begins zeroed. */
@@ -22,14 +23,17 @@ struct isolation
     bool was_lost_before;    /* The gateways were lost before `is_parted` last changed, and still are. */
     bool has_replied;        /* A gateway has replied since this node has had one. */
     bool is_parted;          /* The node has no quorum, or some member is fenced. */
-    bool is_needed;          /* The table had a stateless VIP at `table_changed`. */
+    bool is_cut_off;         /* As a holder, the node has lost an own address or a default route. */
+    uint8_t families;        /* the address families of the stateless VIPs at `table_changed` */
+    uint64_t owners;         /* the nodes that owned these VIPs */
+    struct uplinks uplinks;
     bool is_isolated;
 };
 
 /* Sends the echo requests that are due in this tick of the prober, and posts EV_ISOLATION if the result
- * changes. `fence` is NULL without the eBPF packet fence. */
+ * changes. `fence` is NULL without the eBPF packet fence. `report` is this node's present one. */
 void isolation_poll(struct isolation *isolation, const struct context *context, struct fence *fence,
-                    const struct reach_round *round);
+                    const struct reach_round *round, const struct report *report);
 
 /* Returns what the other nodes and the leader should know about this node's gateways. */
 enum gateway_contact isolation_get_contact(const struct isolation *isolation);

@@ -730,7 +730,8 @@ static void run_prober_tick(void *ud)
     probe_urgent_vips(prober);
     probe_routine_vips(prober);
     reach_round_end_tick(prober->round);
-    isolation_poll(&prober->isolation, prober->context, packet_fence_get_ebpf(prober->fence), prober->round);
+    isolation_poll(&prober->isolation, prober->context, packet_fence_get_ebpf(prober->fence), prober->round,
+                   own_report_get(prober->own_report));
     own_report_set_gateway_contact(prober->own_report, isolation_get_contact(&prober->isolation));
 }
 

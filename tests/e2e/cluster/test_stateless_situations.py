@@ -133,6 +133,18 @@ class Situation(DaemonStage):
         add_filter(self.network.bridge, "bridge outside", "forward", "ether type arp accept", ACCEPT_ND, *rules)
 
     @verb
+    def delete_default_route(self, names):
+        for node in self.get_nodes(names):
+            ip_batch([f"route del default via {GATEWAYS[self.family]}"], node.netns)
+
+    @verb
+    def end_dhcp_lease(self, name):
+        """The node loses its default route and its own address."""
+        node = self.network[name]
+        self.delete_default_route(name)
+        ip_batch([f"address del {f'{node.ip6}/64' if self.family == 6 else f'{node.ip4}/16'} dev eth0"], node.netns)
+
+    @verb
     def restore_gateway(self):
         delete_filters(self.network.client, "inet silent")
 
@@ -234,6 +246,8 @@ ROWS = {
     "firewall-after-gateway": "form; silence_gateway; expect_no_move 5; drop_incoming a; expect_one_move",
     "ip-filter-and-gateway-without-pings": "silence_gateway; form; firewall a; expect_no_move",
     "cut-off-from-outside": "form; cut_off a; expect_one_move",
+    "dhcp-lease-ends": "form; end_dhcp_lease a; expect_one_move",
+    "default-route-lost-and-gateway-without-pings": "silence_gateway; form; delete_default_route a; expect_one_move",
     "daemon-stalls": "form; stall a 0.3; expect_no_move",
     "daemon-stalls-without-pings": "block_pings; form; stall a 0.3; expect_no_move",
     "standby-pauses-without-pings": "block_pings; start_pausable b; form; pause_after_syn; stall a 0.3; expect_no_move; expect_pause",
