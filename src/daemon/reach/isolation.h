@@ -5,6 +5,7 @@
  * (docs/design/stateless.md). Its kernel still answers ARP, so no other node can see that. */
 
 #include "daemon/context.h"
+#include "daemon/reach/gateway_watch.h"
 #include "daemon/reach/round.h"
 #include "daemon/reach/uplinks.h"
 #include "io/fence/ebpf/fence.h"
@@ -13,20 +14,12 @@
 struct isolation
 {
     uint64_t table_changed;
-    uint64_t token;     /* of the echo requests; 0 before the first one */
-    uint32_t sent_tick; /* when the last ones were sent, or 0 if the next ones are due */
-    uint8_t
-        n_unanswered; /* how often they were sent since the last reply, or since `is_parted` has changed */
-    uint8_t n_missed; /* how often they were sent since the last reply */
-    uint8_t n_owed_replies;  /* After a silence, so many more requests must be answered. */
-    uint8_t n_ignored_ticks; /* In so many ticks, the VIPs have received packets since they last sent one. */
-    bool was_lost_before;    /* The gateways were lost before `is_parted` last changed, and still are. */
-    bool has_replied;        /* A gateway has replied since this node has had one. */
-    bool is_parted;          /* The node has no quorum, or some member is fenced. */
-    bool is_cut_off;         /* As a holder, the node has lost an own address or a default route. */
-    uint8_t families;        /* the address families of the stateless VIPs at `table_changed` */
-    uint64_t owners;         /* the nodes that owned these VIPs */
+    uint64_t owners;  /* the nodes that owned stateless VIPs at `table_changed` */
+    uint8_t families; /* the address families of those VIPs */
+    uint64_t token;   /* of the echo requests; 0 before the first one */
     struct uplinks uplinks;
+    struct gateway_watch gateways;
+    uint8_t n_ignored_ticks; /* In so many ticks, the VIPs have received packets since they last sent one. */
     bool is_isolated;
 };
 

@@ -10,7 +10,7 @@ import pytest
 
 import networks
 from arp_cache import arp_cache
-from cluster import HARNESS, TOP, Cluster, ip_batch, wait_until
+from cluster import HARNESS, TOP, Cluster, ip_batch, run, wait_until
 from gateways import add_default_routes
 from networks import ACCEPT_ND, GATEWAYS, add_filter, delete_filters
 from stories import DaemonStage, verb
@@ -40,7 +40,8 @@ class Situation(DaemonStage):
         self.has_check = False
         self.pause_file = cluster.folder / "pause-after-syn"
         self.kernels = stack.enter_context(AddressHistory(cluster, self.vip))
-        self.client = stack.enter_context(NamingClient(cluster, networks.add_distant_client(cluster), self.vip))
+        self.distant_client = networks.add_distant_client(cluster)
+        self.client = stack.enter_context(NamingClient(cluster, self.distant_client, self.vip))
         self.formed_at = None
 
     @verb
@@ -94,6 +95,12 @@ class Situation(DaemonStage):
         rule = f"{'ip6' if self.family == 6 else 'ip'} daddr {self.vip} meta l4proto tcp reject with tcp reset"
         for node in self.network:
             add_filter(node.netns, "inet egress", "output", rule)
+
+    @verb
+    def limit_pings(self):
+        """The gateway answers one ping a second, after a burst of five."""
+        request = f"{'icmpv6' if self.family == 6 else 'icmp'} type echo-request"
+        add_filter(self.network.client, "inet throttle", "input", f"{request} limit rate over 1/second burst 5 packets drop")
 
     @verb
     def limit_arp(self):
@@ -215,6 +222,20 @@ class Situation(DaemonStage):
         self.expect_no_outage()
 
     @verb
+    def expect_pings_left(self):
+        """The client pings the gateway once a second, and gets every reply."""
+        ping = ("ping", "-c", "6", "-W", "1", networks.UPLINKS[self.family])
+        output = run("ip", "netns", "exec", self.distant_client, *ping, check=False).stdout
+        assert output.count("bytes from") == 6, output
+
+    @verb
+    def expect_moves_accepted(self):
+        """Each other node takes the VIP when it is told to, and serves the client."""
+        for node in list(self.network)[1:]:
+            node.vipctl("vip", "move", self.vip, "--to", node.name, "--wait")
+            self.require_soon(lambda node=node: self.list_servers() == [node.name], f"{node.name} does not serve")
+
+    @verb
     def expect_pause(self):
         assert not self.pause_file.exists(), "the daemon has sent no SYN"
 
@@ -259,6 +280,8 @@ ROWS = {
     "heartbeats-lost-and-gateway-silent": "form; silence_gateway; partition a; expect_no_move",
     "ip-filter-parts-nodes": "form; firewall a; expect_no_move",
     "gateway-silent-for-all": "form; silence_gateway; expect_no_move 6; restore_gateway; expect_no_move",
+    "gateway-limits-pings": "limit_pings; form; expect_no_move 6; expect_pings_left; expect_moves_accepted",
+    "cut-off-from-gateway-that-limits-pings": "limit_pings; form; expect_no_move 6; cut_off a; expect_one_move",
     "heartbeats-lost-after-gateway": "form; silence_gateway; expect_no_move 5; partition a; expect_no_move",
     "partition-heals": "form; split a; expect_second_holder; wait 1; join; expect_one_holder",
     # A holder that lets go at a fitter node's bid leaves a gap, and may take the VIP back before the bidder has it.
