@@ -117,6 +117,8 @@ uint64_t pair_get_reported_resignation(const struct core *core, time_ns now);
 /* Whether a majority of the voters, this node among them if it is one, was heard within `suspect`. */
 bool core_hears_majority(const struct core *core, time_ns now);
 bool core_silent(const struct core *core, int node, time_ns now); /* not heard for `suspect` */
+/* Returns what is left of the lease of another node, by its last heartbeat. */
+uint32_t core_get_peer_lease_ms(const struct core *core, int node, time_ns now);
 /* By its own word the voter hears no majority of the voters: as a leader it can commit nothing, nor keep a lease. */
 bool core_peer_misses_majority(const struct core *core, int node);
 /* When a node that says that it has been served by nobody for `suspect` is believed: by then it would have heard this node. NEVER: it is

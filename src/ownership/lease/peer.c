@@ -135,3 +135,16 @@ bool core_holds(uint64_t held, const struct lacks *lacks, int vip, uint64_t move
     }
     return held >= moved;
 }
+
+uint32_t core_get_peer_lease_ms(const struct core *core, int node, time_ns now)
+{
+    const struct hearing *hearing = &core->hearing[node];
+
+    if (hearing->heard == 0 || hearing->last.gen != core->table->nodes[node].gen) {
+        return 0;
+    }
+    /* The heartbeat of a resting node has renewed its lease. */
+    time_ns lease_ms = hearing->last.rests ? core_lease(core) / MS : hearing->last.lease_ms;
+    time_ns age_ms = (now - hearing->heard) / MS;
+    return lease_ms > age_ms ? (uint32_t)(lease_ms - age_ms) : 0;
+}

@@ -172,12 +172,7 @@ uint32_t core_node_lease_ms(const struct core *core, int node, time_ns now)
     if (node == core->slot) {
         return agent_get_kernel_lease_ms(core, now);
     }
-    const struct hearing *h = &core->hearing[node];
-    if (!h->heard || h->last.gen != core->table->nodes[node].gen) {
-        return 0;
-    }
-    time_ns age = (now - h->heard) / MS, lease = h->last.rests ? core_lease(core) / MS : h->last.lease_ms; /* that heartbeat renews it */
-    return lease > age ? (uint32_t)(lease - age) : 0;
+    return core_get_peer_lease_ms(core, node, now);
 }
 
 /* Returns whether the VIP has units that do not run on its owner. */

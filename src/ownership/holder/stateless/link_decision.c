@@ -230,7 +230,7 @@ bool link_decision_trusts_syn(const struct core *core, unsigned vip, time_ns now
     if (stateless_is_in_holdings(hearing->last.link_holdings, vip)) {
         return now < hearing->heard + DEADLINE_NS;
     }
-    return core_node_lease_ms(core, watch->holder, now) > 0;
+    return core_get_peer_lease_ms(core, watch->holder, now) > 0;
 }
 
 bool link_decision_blocks_vip(const struct core *core, unsigned vip, time_ns now)
