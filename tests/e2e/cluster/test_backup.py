@@ -97,7 +97,8 @@ def draw_command(rng):
     add_vip = f"vip add 10.77.1.{number + 1}/16 --name {vip}"
     return rng.choice([
         add_vip, add_vip, f"{add_vip} {attribute}", f"{add_vip} --group g{number % 2}", f"vip set {vip} {attribute}",
-        f"vip set {vip} {attribute}", f"vip move {vip} --to {node}", f"vip move {vip} --to {node}", f"vip disable {vip}", f"vip enable {vip}",
+        f"vip set {vip} {attribute}", f"vip move {vip} --to {node}", f"vip move {vip} --to {node}", f"vip disable {vip}",
+        f"vip enable {vip}",
         f"drain {node}", f"undrain {node}", f"node set {node} --role {rng.choice(['voter', 'auto'])}", "node set c --role spare",
         "check add passes --file /proc/version", "check add fails --file /nonexistent",
         f"service add {service} --vip {vip} --port {rng.choice(['80', '80,443', 'all'])} --to {backend} --allow all",
