@@ -16,7 +16,7 @@ from releases import BUILD_S
 from restarts import lengthen_leases, restart_daemon
 
 VERSION = run(VIPD, "--version").stdout.split()[1]
-LAST = 10  # the format of this version
+LAST = 11  # the format of this version
 OURS, THEIRS = f"1 to {LAST}", f"1 to {LAST + 1}"
 OF_THE_MACHINE = ("clock", "disk", "timing")  # its clock may be set just now, its disk be slow, and it be busy
 
