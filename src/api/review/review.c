@@ -356,6 +356,10 @@ static bool apply_rules(struct review *review)
     if (pass.closes_ports && !review_vips(review, &pass)) {
         return false;
     }
+    pass.rule = review_move_to_barred_node;
+    if (pass.moves_by_hand && !review_vips(review, &pass)) {
+        return false;
+    }
     pass.rule = review_move_of_vip;
     if (pass.moves_by_hand && !review_vips(review, &pass)) {
         return false;

@@ -1,6 +1,7 @@
 /* Reviews the changes that would let a database's VIP go to a replica. */
 
 #include "api/review/rules.h"
+#include "table/role_bar.h"
 #include "table/vip/vip_texts.h"
 
 static uint64_t get_role_checks(const struct table *table, const struct vip *vip)
@@ -51,4 +52,23 @@ bool review_role_checks(struct review *review)
                              vip->name, check);
     }
     return true;
+}
+
+bool review_move_to_barred_node(struct review *review, const struct vip_change *vip)
+{
+    const struct table *table = review->table;
+    int8_t target = vip->after.settings.pinned;
+
+    if (vip->slot == SLOT_NONE || (vip->changed & VIP_SET_PINNED) == 0 || target == SLOT_NONE ||
+        role_bar_find_checks_to_lift(table, &table->vips[vip->slot], target) == 0) {
+        return true;
+    }
+    const char *name = table->vips[vip->slot].name;
+    const struct objection objection = {
+        .level = OBJECTION_WARNS, .cause = ERROR_UNSAFE, .section = "vips", .name = name};
+    return review_object(
+        review, &objection,
+        "node %s may be a stale primary, and this move ends its bar: if its data is old, the "
+        "clients of %s lose what they have written elsewhere",
+        table->nodes[target].name, name);
 }

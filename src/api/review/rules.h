@@ -57,6 +57,8 @@ bool review_checks(struct review *review);
 
 /* Objects if a VIP loses its last role check. */
 bool review_role_checks(struct review *review);
+/* Warns if the VIP is moved by hand to a node that may be a stale primary. */
+bool review_move_to_barred_node(struct review *review, const struct vip_change *vip);
 
 /* Objects if a mistyped keyword would be taken for the name of an arbiter program. */
 bool review_arbiter(struct review *review);

@@ -1,6 +1,5 @@
 /*
  * Warns of a change that may put a service on a node that reaches none of its backends, or cannot forward it.
- * These are no refusals, because released versions accepted such changes.
  */
 
 #include "api/problems/inventory.h"

@@ -55,6 +55,12 @@ static const char *advise_on_missing_role(const struct api_call *call, const str
                           "does not recover, stop it and %s",
                           primary, check->spec.name, promotion);
     }
+    uint64_t silent = role_keep_admitted_nodes(call->table, check->unknown & check->failing);
+    if (check->bar.primary == 0 && silent != 0) {
+        /* One of these may be a primary that works, beside which a promotion would make a second one. */
+        return api_format(call, "find out why the check gets no answer on %s (vipctl check show %s)",
+                          api_join_node_names(call, silent, NAMED_NODES_MAX), check->spec.name);
+    }
     if ((check->bar.primary & ~replicas) == 0) {
         return api_format(call, "%s with the database's own tools", promotion);
     }
@@ -87,13 +93,19 @@ static void add_barred_node(const struct api_call *call, int slot, int node, boo
     }
     bool is_blocking = is_role_missing && has_bit(role_find_holders(call->table, check), node);
     const char *command = api_format(call, "vipctl check unbar %s %s", check->spec.name, name);
+    const char *advice = advise_on_bar(call, &check->spec, name, command);
+    if (is_blocking && check->bar.primary != 0) {
+        /* This finding explains the outage, so it must begin with the way out that loses no data. */
+        advice = api_format(call, "bring the primary on %s back, or promote one of its replicas; %s",
+                            api_join_node_names(call, check->bar.primary, NAMED_NODES_MAX), advice);
+    }
     const struct finding finding = {
         .cause = PROBLEM_ROLE_BARRED,
         .node = name,
         .vip = is_blocking ? vip->name : nullptr,
         .effect = api_format(call, "VIP %s does not move to %s, even if no other node has the role",
                              vip->name, name),
-        .advice = advise_on_bar(call, &check->spec, name, command),
+        .advice = advice,
     };
     api_add_finding(call,
                     api_format(call, "check %s: node %s is barred, because it may be a stale primary",

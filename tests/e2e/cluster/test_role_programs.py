@@ -79,6 +79,9 @@ def test_former_primary_gets_no_client_until_it_is_a_replica_or_is_unbarred():
         keep_clients_off(cluster, "a", until=lambda: ask_servers(cluster) == NOBODY)
         wait_for_roles(cluster, a="primary", b="down")
         keep_clients_off(cluster, "a", until=after(1.5))
+        bar = next(row for row in c.vipctl("status")["problems"] if row["cause"] == "role-barred")
+        assert "the primary on b" in bar["advice"].partition("vipctl check unbar")[0]
+        assert "stale primary" in str(c.vipctl("vip", "move", "db", "--to", "a", "--dry-run")["warnings"])
 
         assert c.vipctl("check", "unbar", "primary", "a")["changed"] is True
         c.vipctl("service", "undrain", "writers", a.ip4, "--force")
@@ -160,6 +163,21 @@ def test_status_names_a_dead_replica_and_the_need_to_promote():
         a.kill()
         cluster.wait_fenced(a, at=c)
         wait_until(lambda: "promote the replica on b" in c.vipctl("status")["summary"]["advice"], "status advises a promotion")
+
+
+@pytest.mark.release
+def test_status_advises_no_promotion_while_no_server_has_answered():
+    with run_site() as cluster:
+        c = cluster["c"]
+        set_roles(cluster, a="unknown", b="unknown")
+        wait_for_roles(cluster, a="unknown", b="unknown")
+        c.vipctl("check", "add", "new", *CHECK)
+        c.vipctl("vip", "add", cluster.vip4(9), "--name", "other", "--require", "new")
+
+        def read_advice():
+            return [row["advice"] for row in c.vipctl("status")["problems"] if "check show new" in row.get("advice", "")]
+
+        eventually(read_advice, lambda advice: advice and "promote" not in advice[0])
 
 
 @pytest.mark.release
