@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/heap.h"
-
 #define LINE_MARK "#: "
 #define PIN_MARK LINE_MARK "vip "
 
@@ -256,7 +254,7 @@ static int restore_line(struct cli *cli, char *line, FILE *out)
 /* Restores either the lines with pins, or all others. Returns 0, or the exit code of the first failure. */
 static int restore_lines(struct cli *cli, const char *document, bool wants_pins, FILE *out)
 {
-    AUTO_FREE char *copy = strdup(document);
+    char *copy = strdup(document);
     char *rest = nullptr;
     int first_err = 0;
 
@@ -275,6 +273,7 @@ static int restore_lines(struct cli *cli, const char *document, bool wants_pins,
             first_err = err;
         }
     }
+    free(copy);
     return first_err;
 }
 
