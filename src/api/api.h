@@ -120,7 +120,7 @@ struct api_daemon
     unsigned (*list_files)(const void *listing, const char **ret, unsigned max); /* It returns `max` if it does not know all names. It may be NULL. */
     uint64_t (*get_digest)(const void *listing, unsigned index); /* of a program that list_files() has returned, or 0 if unknown. It may be NULL. */
     const struct addr *dropped_vip; /* for "doctor": the VIP whose packets the fence keeps dropping, of family 0 if it is not known; or NULL */
-    bool suspects_arp_limit; /* for "doctor": many VIPs have lately replied to probes only late */
+    bool suspects_arp_limit; /* for "doctor": ARP requests for VIPs have lately got lost */
     const char *lacks_rule; /* for "doctor": a rule of the host that a VIP here cannot follow; NULL: none is known */
     uint64_t connected;    /* nodes, by slot, from which data arrives by TCP, but no datagrams */
     const char *const *refusals; /* by slot: why a node and this one refuse each other, one clause, or NULL; NULL = none */

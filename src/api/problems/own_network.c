@@ -116,7 +116,7 @@ void api_diagnose_arp_limit(const struct api_call *call)
         return;
     }
     api_add_finding(
-        call, "many VIPs have lately replied to this node only late, probably because a switch limits ARP",
+        call, "ARP requests of this node have lately got lost, probably because a switch limits ARP",
         &(struct finding){.cause = PROBLEM_ARP_LIMITED,
                           .ok = true,
                           .advice = "clients may need some seconds more after a failover; raise the switch's "
