@@ -90,7 +90,7 @@ def test_stale_primary_gets_no_client_until_an_administrator_says_so():
         assert len(list_bars(c)) == 2
 
         for bar in list_bars(c):
-            c.vipctl(*bar["advice"].split(" ends the bar")[0].split()[1:])
+            c.vipctl(*bar["advice"].partition(" ends the bar")[0].rpartition("vipctl ")[2].split())
         wait_for_servers(cluster, ("a", "a"))
         assert list_bars(c) == []
 
