@@ -1,3 +1,7 @@
 # What a program that follows the manual of 0.10 finds changed. `changelog` is a text in docs/changelog.md, beside the upgrade step.
 - pattern: 'no program has long-lease-wait'
   changelog: The cause `long-lease-wait` is gone
+- pattern: 'after a switch back.*role-barred'
+  changelog: A former primary stays barred until its program says so
+- pattern: 'exit 3 instead of 0 .*would lose its role check'
+  changelog: If a script removes a VIP's last role check, add `--force`
