@@ -583,6 +583,7 @@ static void create_vip_modules(struct modules *modules)
     modules->audit = audit_new(modules->context, modules->hooks);
     modules->owed_releases = owed_releases_new(context, modules->hooks);
     modules->units = units_new(modules->context);
+    modules->probe_engine = probe_engine_new(context);
     modules->health = health_new(context, modules->host, modules->units, on_extra_check_run, modules);
     modules->client_reports = client_reports_new(modules->context, modules->members);
     modules->refused_clients =
@@ -762,6 +763,7 @@ void modules_free(struct modules *modules)
     refused_clients_free(modules->refused_clients);
     client_reports_free(modules->client_reports);
     health_free(modules->health);
+    probe_engine_free(modules->probe_engine);
     move_cleanup_free(modules->move_cleanup);
     resets_free(modules->resets);
     units_free(modules->units);

@@ -29,6 +29,7 @@
 #include "daemon/pair/presence.h"
 #include "daemon/programs/audit.h"
 #include "daemon/reach/member_survey.h"
+#include "daemon/reach/probe_engine.h"
 #include "daemon/reach/prober.h"
 #include "daemon/services/alarms.h"
 #include "daemon/services/backends.h"
@@ -117,6 +118,7 @@ struct modules
     struct resets *resets;
     struct move_cleanup *move_cleanup;
     struct referrals *referrals;
+    struct probe_engine *probe_engine;
     struct health_checks *health;
     struct client_reports *client_reports;
     struct refused_clients *refused_clients;

@@ -242,18 +242,6 @@ static size_t build_ip_header(const struct addr *from, const struct addr *to, st
     return sizeof ret->ipv6;
 }
 
-/* Finds the source address of a packet to `to`, which is `from` unless that is unset. Returns 0 or -errno. */
-static int find_source_address(const struct addr *from, const struct addr *to, struct endpoint *ret)
-{
-    const struct endpoint destination = {.addr = *to, .port = DISCARD_PORT};
-    AUTO_CLOSE int fd = socket_to(from->family != 0 ? from : nullptr, &destination, SOCK_DGRAM);
-
-    if (fd < 0) {
-        return fd;
-    }
-    return sockaddr_own(fd, ret);
-}
-
 /* Sends a request to source->via. If a packet brings its own IP header, Linux takes the address that
  * sendmsg() gets for the next hop. */
 static int send_via_neighbour(const struct echo *echo, const struct addr *to,
@@ -261,17 +249,17 @@ static int send_via_neighbour(const struct echo *echo, const struct addr *to,
 {
     const struct family_constants *constants = get_family_constants(echo);
     struct sockaddr_storage next_hop;
-    struct endpoint own;
+    struct addr own;
     union ip_header header;
 
-    int err = find_source_address(&source->from, to, &own);
+    int err = sockaddr_find_source(to, source->ifindex, &own);
     if (err < 0) {
         return err;
     }
     /* A host that has the address itself would drop the neighbour's reply, so it answers on loopback. */
-    const struct addr *via = addr_equal(&own.addr, to) ? to : &source->via;
+    const struct addr *via = addr_equal(&own, to) ? to : &source->via;
     (void)sockaddr_from_endpoint(&(struct endpoint){.addr = *via}, &next_hop);
-    size_t header_size = build_ip_header(&own.addr, to, &packet, &header);
+    size_t header_size = build_ip_header(&own, to, &packet, &header);
     struct iovec parts[] = {{.iov_base = &header, .iov_len = header_size},
                             {.iov_base = &packet, .iov_len = get_packet_size(&packet)}};
 

@@ -49,7 +49,7 @@ struct echo_source
     unsigned ifindex;
     /* The packet goes to the MAC address of this neighbour, so that the kernel does not resolve its
      * destination. Unlike a frame from a packet socket, it passes connection tracking, without which a
-     * stateful firewall on this host would drop the reply. */
+     * stateful firewall on this host would drop the reply. The kernel then chooses `from`. */
     struct addr via;
 };
 

@@ -67,19 +67,39 @@ int socket_await(int fd, int ms)
     return -error;
 }
 
-bool sockaddr_is_local(const struct addr *addr)
+int sockaddr_find_source(const struct addr *to, unsigned ifindex, struct addr *ret)
 {
-    struct endpoint from;
-    AUTO_CLOSE int fd = socket_to(NULL, &(struct endpoint){.addr = *addr, .port = DISCARD_PORT}, SOCK_DGRAM);
+    struct sockaddr_storage name;
+    socklen_t len = sockaddr_from_endpoint(&(struct endpoint){.addr = *to, .port = DISCARD_PORT}, &name);
+    AUTO_CLOSE int fd = socket_open(name.ss_family, SOCK_DGRAM, 0);
+    struct endpoint own;
 
     if (fd < 0) {
-        return false;
+        return fd;
     }
-    if (sockaddr_own(fd, &from) < 0) {
+    int err = ifindex != 0 ? socket_set(fd, SOL_SOCKET, SO_BINDTOIFINDEX, (int)ifindex) : 0;
+    if (err < 0) {
+        return err;
+    }
+    if (connect(fd, (struct sockaddr *)&name, len) < 0) {
+        return -errno;
+    }
+    err = sockaddr_own(fd, &own);
+    if (err == 0) {
+        *ret = own.addr;
+    }
+    return err;
+}
+
+bool sockaddr_is_local(const struct addr *addr)
+{
+    struct addr from;
+
+    if (sockaddr_find_source(addr, 0, &from) < 0) {
         return false;
     }
     /* all of 127.0.0.0/8 is local, and 127.0.0.1 speaks for it */
-    return addr_equal(&from.addr, addr) || (from.addr.family == 4 && from.addr.bytes[0] == 127);
+    return addr_equal(&from, addr) || (from.family == 4 && from.bytes[0] == 127);
 }
 
 int sockaddr_bound(const struct endpoint *at, int type)

@@ -30,6 +30,9 @@ NODISCARD int socket_filter(int fd, struct sock_filter *steps, size_t n);
 /* SO_RCVBUF or SO_SNDBUF: more than net.core allows where the capability is there, else as much as it allows. */
 void socket_room(int fd, int option, int bytes);
 
+/* Finds the source address that the kernel chooses for `to`, by that interface unless it is 0. Returns 0 or -errno. */
+NODISCARD int sockaddr_find_source(const struct addr *to, unsigned ifindex, struct addr *ret);
+
 /* Whether the host has the address, on whatever interface: what it sends there comes from there. */
 bool sockaddr_is_local(const struct addr *addr);
 
