@@ -801,6 +801,14 @@ struct core
         struct conflict_item next_steps[CONFLICTS_MAX];
     } dry_run_requests;
 
+    struct /* pauses.c */
+    {
+        uint64_t clock_ms;    /* the table's pause clock, as this node has seen it last */
+        time_ns seen_at;      /* when this node first saw that reading */
+        uint64_t scanned;     /* table->changed at the last search for pauses */
+        uint64_t next_end_ms; /* the end of the next pause that was found then, or 0 */
+    } pauses;
+
     struct /* unit_trials.c */
     {
         time_ns scan_at;

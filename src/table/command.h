@@ -62,12 +62,13 @@ enum command_type
     COMMAND_KINDS,       /* It confirms the changes of the VIPs' kinds (table/vip/kind_change.h). Since format 9. */
     COMMAND_UNDO,        /* It records the leader's verdict on a document (table/last_apply.h). Since format 10. */
     COMMAND_UNBAR,       /* It ends the bar of a node (table/role_bar.h). Since format 11. */
+    COMMAND_PAUSE,       /* It begins or ends pauses of VIPs (table/vip/pause.h). Since format 11. */
 #if VIPD_PRETEND_FORMAT
     COMMAND_MARK = 250, /* the command that a pretended next version has: leaves a text in the table */
 #endif
 };
 
-#define COMMAND_LAST COMMAND_UNBAR
+#define COMMAND_LAST COMMAND_PAUSE
 #if !VIPD_PRETEND_FORMAT
 ASSERT_ENUM_RANGE(command_type, COMMAND_FOUND, COMMAND_LAST);
 #endif
@@ -409,6 +410,7 @@ struct command
         struct serving_command serving;
         struct kinds_command kinds;
         struct undo_command undo;
+        struct pause_command pause;
         char mark[NAME_SIZE]; /* COMMAND_MARK */
         struct group group;
         struct apply_command apply;

@@ -25,9 +25,15 @@
  * - The answers `replica` and `unknown` of role checks (health-checks.md), in heartbeats, `COMMAND_HEALTH`, checks and
  *   `service.report`. Checks, backends and `COMMAND_ALARM` have the primary, and the servers that have been replicas.
  * - `COMMAND_UNBAR`, the event `role-unbarred`, and the cause of a move whose owner has become a replica.
+ * - The pauses of VIPs (pause.md) with their clock, `COMMAND_PAUSE`, and the events `vip-pause` and `vip-resume`.
+ * - A check says whether it has passed since its last change (changes.md).
+ * - The keys `number` and `pending` of `notify.report`, with which nodes take turns (notifications.md).
  */
 
+#define PAUSE_FORMAT 11 /* No VIP is paused. */
 #define ROLE_ANSWERS_FORMAT 11 /* A role check only passes or fails, and no former primary is barred. */
+#define SENDER_TURNS_FORMAT 11 /* A node does not report that it is delivering a message. */
+#define UNPROVEN_CHECKS_FORMAT 11 /* Every check counts as having passed before. */
 
 /* ------------------------------------------------------------------ format 10 */
 

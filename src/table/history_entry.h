@@ -97,8 +97,10 @@ enum history_kind
     HISTORY_UNDO,        /* Since format 10. The last document is being undone. The subject is the VIP or service that it has harmed. */
     HISTORY_UNDO_FAILED, /* The subject is the revision that could not be restored. */
     HISTORY_ROLE_UNBARRED, /* Since format 11. A command has ended the bar of node `to`. The subject is the check. */
+    HISTORY_VIP_PAUSE,     /* Since format 11. history_was has the length of the pause. */
+    HISTORY_VIP_RESUME,
 };
-#define HISTORY_KINDS_N 86
+#define HISTORY_KINDS_N 88
 ASSERT_ENUM_COUNT(history_kind, HISTORY_KINDS_N);
 
 /* Returns whether history_was has a backend of the service that is the entry's subject. */
@@ -136,7 +138,8 @@ struct history
 /* Whether an entry has a text beside its subject, in history_was. */
 static inline bool history_has_was(const struct history *entry)
 {
-    return entry->kind == HISTORY_VIP_SET || entry->kind == HISTORY_SERVICE_SET || history_has_backend(entry->kind) || entry->cause.check != 0;
+    return entry->kind == HISTORY_VIP_SET || entry->kind == HISTORY_SERVICE_SET || entry->kind == HISTORY_VIP_PAUSE ||
+           history_has_backend(entry->kind) || entry->cause.check != 0;
 }
 
 /* Returns whether the entry sums up an outage in which VIPs were held, but not serving. */

@@ -19,6 +19,7 @@
 #include "table/stored/long_lease.h"
 #include "table/maintenance.h"
 #include "table/pair.h"
+#include "table/vip/pause.h"
 #include "table/notify/receiver.h"
 #include "table/stored/retired_values.h"
 #include "table/sessions.h"
@@ -285,6 +286,7 @@ struct table
     uint64_t revision;     /* index of the last entry that changed what a cluster document says */
     int64_t revised_ms;    /* the Unix time of that entry, but always later than that of the revision before it; since format 8 */
     struct last_apply last_apply; /* since format 10 */
+    struct pause_clock pause_clock; /* since format 11 */
     uint64_t managed_index; /* index of the last entry that changed a managed object; 0 if there never was one */
     uint64_t rebalance;    /* index of the request to even out the loads that is under way; 0 = none */
     struct node nodes[NODES_MAX];

@@ -283,6 +283,10 @@ const char *history_kind_text(enum history_kind kind)
         return "role-lost";
     case HISTORY_ROLE_UNBARRED:
         return "role-unbarred";
+    case HISTORY_VIP_PAUSE:
+        return "vip-pause";
+    case HISTORY_VIP_RESUME:
+        return "vip-resume";
     case HISTORY_ROLE_MISSING:
         return "role-missing";
     case HISTORY_ROLE_MISSING_END:

@@ -62,6 +62,8 @@ uint32_t format_since(enum command_type type)
         return UNDO_FORMAT;
     case COMMAND_UNBAR:
         return ROLE_ANSWERS_FORMAT;
+    case COMMAND_PAUSE:
+        return PAUSE_FORMAT;
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:
         return FORMAT_LAST;

@@ -135,6 +135,11 @@ static FIELDS(UNDO,
     TEXT(command, undo.subject),
     TEXT(command, undo.why));
 
+static FIELDS(PAUSE,
+    UINT_UPTO(command, pause.clock_ms, PAUSE_CLOCK_MAX_MS),
+    UINT_UPTO(command, pause.length_ms, PAUSE_MAX_LENGTH_MS),
+    POINTER(command, pause.vips, pause.n_vips, VIPS_MAX, VIP_SLOT_FIELDS));
+
 static FIELDS(GROUP_SET, PART(command, group, GROUP_FIELDS));
 
 static FIELDS(CONFLICT,
@@ -485,6 +490,7 @@ const struct field *command_get_field_table(uint64_t type)
         [COMMAND_KINDS] = KINDS,
         [COMMAND_UNDO] = UNDO,
         [COMMAND_UNBAR] = UNBAR,
+        [COMMAND_PAUSE] = PAUSE,
 #if VIPD_PRETEND_FORMAT
         [COMMAND_MARK] = MARK,
 #endif

@@ -93,7 +93,9 @@ FIELDS(SNAPSHOT_HEAD,
     INT_FROM(table, revised_ms, 0, INT64_MAX, .since = 8),
     BOOL(table, keeps_unsuitable_gateway, .since = 8, .until = 9),
     STRUCT(table, kinds, KIND_CHANGES, .since = 9),
-    STRUCT(table, last_apply, LAST_APPLY, .since = UNDO_FORMAT));
+    STRUCT(table, last_apply, LAST_APPLY, .since = UNDO_FORMAT),
+    UINT_UPTO(table, pause_clock.now_ms, PAUSE_CLOCK_MAX_MS, .since = PAUSE_FORMAT),
+    INT_FROM(table, pause_clock.origin_ms, -(int64_t)PAUSE_CLOCK_MAX_MS, PAUSE_CLOCK_MAX_MS, .since = PAUSE_FORMAT));
 
 FIELDS(SNAPSHOT_NODE,
     UINT(node, id),
@@ -148,7 +150,8 @@ FIELDS(SNAPSHOT_CHECK,
     UINT(check, bar.retired, .since = ROLE_ANSWERS_FORMAT),
     UINT(check, bar.known_replicas, .since = ROLE_ANSWERS_FORMAT),
     UINT(check, replicas, .since = ROLE_ANSWERS_FORMAT),
-    UINT(check, unknown, .since = ROLE_ANSWERS_FORMAT));
+    UINT(check, unknown, .since = ROLE_ANSWERS_FORMAT),
+    BOOL(check, is_unproven, .since = UNPROVEN_CHECKS_FORMAT));
 
 FIELDS(SNAPSHOT_VIP,
     BOOL(vip, deleted),
@@ -195,6 +198,7 @@ FIELDS(SNAPSHOT_VIP_STATE,
     INT64(vip, unserved_since_ms, .since = 7),
     UINT_UPTO(vip, fallback_node, NODES_MAX, .since = 7),
     PART(vip, kind_change, KIND_CHANGE, .since = 9),
+    UINT_UPTO(vip, pause_end_ms, PAUSE_CLOCK_MAX_MS + PAUSE_MAX_LENGTH_MS, .since = PAUSE_FORMAT),
     INT64(vip, unheld_since_ms, .since = 9, .until = 10));
 
 FIELDS(SNAPSHOT_HISTORY,

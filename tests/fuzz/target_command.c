@@ -48,6 +48,11 @@ static size_t take_array(struct command *command, const void **ret_array, size_t
         *ret_array = command->serving.vips;
         command->serving.vips = NULL;
         return sizeof command->serving.vips[0];
+    case COMMAND_PAUSE:
+        *ret_n = command->pause.n_vips;
+        *ret_array = command->pause.vips;
+        command->pause.vips = NULL;
+        return sizeof command->pause.vips[0];
     case COMMAND_DELIVERY:
         *ret_n = command->delivery.n_alerts;
         *ret_array = command->delivery.alerts;

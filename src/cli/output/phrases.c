@@ -106,6 +106,8 @@ static const struct phrase EVENT_KINDS[] = {
     {"role-split", "role duplicated"},
     {"role-split-end", "duplicate resolved"},
     {"role-unbarred", "bar ended"},
+    {"vip-pause", "VIP paused"},
+    {"vip-resume", "VIP resumed"},
     {"notify-add", "notification added"},
     {"notify-set", "notification changed"},
     {"notify-delete", "notification deleted"},

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "ownership/leader/leader_private.h"
+#include "ownership/leader/pauses.h"
 #include "ownership/standing/departure.h"
 
 /* It was there, whatever was heard of it. Told once more when it leads no more: after a start its id may be known before the table. */
@@ -179,6 +180,9 @@ static bool make_next_decision(struct core *core, time_ns now, struct actions *a
     if (maintenance_lead(core, now, actions)) {
         return true;
     }
+    if (pauses_propose_clock(core, now, actions)) {
+        return true;
+    }
     return unit_trials_step(core, now, actions);
 }
 
@@ -186,6 +190,7 @@ void leader_step(struct core *core, time_ns now, struct actions *actions)
 {
     bool settle = core->due.settling;
     core->due.settling = false;
+    pauses_follow_clock(core, now);
     if (core->lead.role != RAFT_ROLE_LEADER) {
         return;
     }

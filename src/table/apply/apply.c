@@ -103,6 +103,8 @@ static void apply_body(const struct apply *apply)
         return last_apply_advance(apply);
     case COMMAND_UNBAR:
         return apply_unbar(apply);
+    case COMMAND_PAUSE:
+        return apply_pause(apply);
     case COMMAND_OUTAGE:
         return apply_outage(apply);
     case COMMAND_CHECK_SET:

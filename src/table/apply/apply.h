@@ -163,6 +163,7 @@ bool apply_move_backends_of_node(const struct apply *apply, int node, const stru
 void apply_detach_backends_from_node(const struct apply *apply, int node);
 void apply_alarm(const struct apply *apply);
 void apply_unbar(const struct apply *apply);
+void apply_pause(const struct apply *apply);
 /* Whether no service needs the VIP, which is to be deleted. */
 bool apply_validate_vip_has_no_service(const struct apply *apply, int vip);
 

@@ -76,6 +76,7 @@ struct check
     uint64_t replicas, unknown; /* of a role check: the failing nodes that say `replica`, and `unknown` */
     struct role_state bar;
     uint64_t seen_passing; /* only in format 10 (table/stored/older_roles.h) */
+    bool is_unproven;      /* This definition has not passed on any node yet. */
 };
 
 /* When a hook is run, on the node that takes or releases a VIP. */
@@ -198,6 +199,7 @@ struct vip
     int64_t held_ms;  /* likewise: the end of the last outage in which nobody held it; 0 = none */
     int64_t unserved_since_ms; /* the start of the recorded outage in which it is held but not serving; 0 = none */
     int64_t unheld_since_ms;   /* Formats 9 and 10 store this time, which has no effect. */
+    uint64_t pause_end_ms;     /* the end of its pause by the pause clock (table/vip/pause.h); 0 = none */
     uint64_t refused;   /* the set of nodes that have refused the VIP, and may do so still */
     /* These sets record why each node refused it last. Read them with vip_get_refusing_nodes(). */
     uint64_t refused_for[REFUSAL_SETS_N];

@@ -206,6 +206,7 @@ static uint64_t digest_vip(uint64_t hash, const struct table *table, int slot)
     hash = digest_kind_change(hash, &vip->kind_change);
     hash = vip->fallback_node != 0 ? digest_number(hash, vip->fallback_node) : hash;
     hash = vip->unserved_since_ms != 0 ? digest_number(hash, (uint64_t)vip->unserved_since_ms) : hash;
+    hash = vip_is_paused(vip) ? digest_number(hash, vip->pause_end_ms) : hash;
     hash = vip->provider_node != 0 ? digest_number(hash, vip->provider_node) : hash;
     if (vip->dry_run_node != 0) {
         hash = digest_number(digest_number(hash, vip->dry_run_node), vip->has_dry_run_passed);
@@ -255,6 +256,7 @@ static uint64_t digest_check(uint64_t hash, const struct check *check)
         hash = digest_number(digest_number(digest_number(hash, check->bar.primary), check->bar.retired), check->bar.known_replicas);
         hash = digest_number(digest_number(hash, check->replicas), check->unknown);
     }
+    hash = check->is_unproven ? digest_number(hash, 1) : hash;
     return digest_number(digest_number(digest_number(hash, check->changed), check->passing), check->failing);
 }
 
@@ -450,6 +452,9 @@ static uint64_t digest_head(uint64_t hash, const struct table *table)
     }
     if (table->managed_index != 0) { /* since format 8 */
         hash = digest_number(hash, table->managed_index);
+    }
+    if (table->pause_clock.now_ms != 0 || table->pause_clock.origin_ms != 0) { /* since format 11 */
+        hash = digest_number(digest_number(hash, table->pause_clock.now_ms), (uint64_t)table->pause_clock.origin_ms);
     }
     if (table->last_apply.revision != 0) { /* since format 10 */
         const struct last_apply *last = &table->last_apply;

@@ -328,6 +328,12 @@ static struct command sample(enum command_type type)
     case COMMAND_PAIR:
         command.pair = (struct pair_command){.action = PAIR_RECORD_SPLIT_BRAIN, .terms = {.arbiter = "gateway", .gateway = {.family = 4, .bytes = {10, 0, 0, 1}}, .promise_ms = 515}};
         break;
+    case COMMAND_PAUSE: {
+        static const uint16_t SLOTS[] = {0, VIPS_MAX - 1};
+
+        command.pause = (struct pause_command){PAUSE_CLOCK_MAX_MS, PAUSE_MAX_LENGTH_MS, LENGTH(SLOTS), SLOTS};
+        break;
+    }
     case COMMAND_UNBAR:
         TEXT_COPY(command.unbar.check, "primary");
         command.unbar.node = NODES_MAX - 1;

@@ -640,6 +640,12 @@ static void random_command(struct command *command, struct move *moves, struct v
     case COMMAND_PAIR:
         command->pair = (struct pair_command){.action = (enum pair_action)below(PAIR_RECORD_SPLIT_BRAIN + 1), .terms = {.arbiter = "etcd", .promise_ms = below(1000)}};
         break;
+    case COMMAND_PAUSE: {
+        static const uint16_t SLOTS[] = {0, 1};
+
+        command->pause = (struct pause_command){below(100000), below(3) * 50000, below(3), SLOTS};
+        break;
+    }
     case COMMAND_UNBAR:
         TEXT_COPY(command->unbar.check, table.checks[0].spec.name);
         command->unbar.id = table.nodes[0].id;
