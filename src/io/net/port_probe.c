@@ -9,10 +9,11 @@
 #include <netinet/tcp.h>
 
 constexpr size_t CONTROL_BUFFER_BYTES = 256;
+constexpr int HOP_LIMIT = 200; /* No client uses this value, so the packet fence can tell a probe by it. */
 
 /* This follows the id. It asks for the address of "localhost", for which a server needs no other (RFC 6761).
  */
-static const char DNS_QUERY[] = "\1\0\0\1\0\0\0\0\0\0\11localhost\0\0\1\0\1";
+static const char DNS_QUERY[] = "\0\0\0\1\0\0\0\0\0\0\11localhost\0\0\1\0\1";
 
 static int send_syn(int fd, const struct sockaddr_storage *to, socklen_t len)
 {
@@ -54,6 +55,10 @@ int port_probe_send(const struct port_probe *probe)
         return fd;
     }
     int err = socket_set(fd, is_ipv6 ? SOL_IPV6 : SOL_IP, is_ipv6 ? IPV6_RECVERR : IP_RECVERR, 1);
+    if (err < 0) {
+        return err;
+    }
+    err = socket_set(fd, is_ipv6 ? SOL_IPV6 : SOL_IP, is_ipv6 ? IPV6_UNICAST_HOPS : IP_TTL, HOP_LIMIT);
     if (err < 0) {
         return err;
     }
