@@ -63,12 +63,13 @@ enum command_type
     COMMAND_UNDO,        /* It records the leader's verdict on a document (table/last_apply.h). Since format 10. */
     COMMAND_UNBAR,       /* It ends the bar of a node (table/role_bar.h). Since format 11. */
     COMMAND_PAUSE,       /* It begins or ends pauses of VIPs (table/vip/pause.h). Since format 11. */
+    COMMAND_PORTS,       /* It records a node's verdicts on ports (table/vip/readiness.h). Since format 11. */
 #if VIPD_PRETEND_FORMAT
     COMMAND_MARK = 250, /* the command that a pretended next version has: leaves a text in the table */
 #endif
 };
 
-#define COMMAND_LAST COMMAND_PAUSE
+#define COMMAND_LAST COMMAND_PORTS
 #if !VIPD_PRETEND_FORMAT
 ASSERT_ENUM_RANGE(command_type, COMMAND_FOUND, COMMAND_LAST);
 #endif
@@ -171,6 +172,7 @@ enum vip_set
     VIP_SET_STATELESS = 1 << 26,
     VIP_SET_MANAGED_BY = 1 << 27,
     VIP_SET_PORTS = 1 << 28,
+    VIP_SET_IGNORE_PORTS = 1 << 29,
 };
 #define VIP_SET_ALL 0x7fffu /* those of the first format; attribute_get_bits_in_format() has the others */
 
@@ -261,7 +263,7 @@ struct command
     uint32_t answer_size; /* bytes that the table keeps for who asks for the request again; since format 2 */
     const void *answer;
     enum probe_rule probe_rule; /* of COMMAND_VIP_ADD, COMMAND_VIP_SET and COMMAND_APPLY */
-    bool is_forced; /* The client gave --force. Those three commands and COMMAND_VIP_DELETE store it, since format 9. */
+    bool is_forced; /* The client gave --force. Those three commands and COMMAND_VIP_DELETE store it since format 9, and COMMAND_DRAIN since 11. */
     union {
         struct
         {
@@ -411,6 +413,7 @@ struct command
         struct kinds_command kinds;
         struct undo_command undo;
         struct pause_command pause;
+        struct ports_command ports;
         char mark[NAME_SIZE]; /* COMMAND_MARK */
         struct group group;
         struct apply_command apply;

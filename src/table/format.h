@@ -28,9 +28,12 @@
  * - The pauses of VIPs (pause.md) with their clock, `COMMAND_PAUSE`, and the events `vip-pause` and `vip-resume`.
  * - A check says whether it has passed since its last change (changes.md).
  * - The keys `number` and `pending` of `notify.report`, with which nodes take turns (notifications.md).
+ * - The learnt ports with the nodes' verdicts (readiness.md), `COMMAND_PORTS`, and `ignore-ports` for VIPs. Drains, pins and
+ *   moves record whether they were forced, and a VIP has the origin of its planned move.
  */
 
 #define PAUSE_FORMAT 11 /* No VIP is paused. */
+#define READINESS_FORMAT 11 /* The table has no learnt ports. */
 #define ROLE_ANSWERS_FORMAT 11 /* A role check only passes or fails, and no former primary is barred. */
 #define SENDER_TURNS_FORMAT 11 /* A node does not report that it is delivering a message. */
 #define UNPROVEN_CHECKS_FORMAT 11 /* Every check counts as having passed before. */

@@ -41,6 +41,10 @@
 #define OPEN_PORTS_MAX 64       /* ports or ranges of ports that one VIP lists */
 #define OPEN_PORTS_TOTAL_MAX 32768 /* likewise all VIPs together */
 #define OPEN_PORTS_SIZE (OPEN_PORTS_MAX * sizeof "65534-65535/sctp") /* bytes of one VIP's list, with commas and the NUL */
+#define IGNORED_PORTS_MAX 16    /* ports or ranges of ports in one VIP's `ignore-ports` */
+#define IGNORED_PORTS_SIZE (IGNORED_PORTS_MAX * sizeof "65534-65535/sctp")
+#define LEARNT_PORTS_MAX 16     /* ports of one VIP that nodes are judged for */
+#define LEARNT_PORTS_TOTAL_MAX (2 * VIPS_MAX) /* likewise of all VIPs together */
 #define VIP_ATTRIBUTES_MAX 32   /* one a bit of enum vip_set */
 #define LINK_HOPS_MAX 4         /* next hops of the host's routes by one interface */
 #define LINK_PREFIXES_MAX 8     /* own addresses of one reported interface, one of each subnet first */

@@ -65,6 +65,7 @@ void table_copy(struct table *to, const struct table *from)
         memcpy((char *)to + type->first_name_offset, object_get_name(from, kind, 0), (size_t)object_get_slots_end(from, kind) * type->object_size);
     }
     memcpy(&to->alerts, &from->alerts, offsetof(struct alerts, items) + from->alerts.n * sizeof from->alerts.items[0]);
+    memcpy(&to->learnt_ports, &from->learnt_ports, offsetof(struct learnt_ports, items) + from->learnt_ports.n * sizeof from->learnt_ports.items[0]);
     memcpy(to->by_name, from->by_name, sizeof to->by_name);
     memcpy(to->by_addr, from->by_addr, sizeof to->by_addr);
     to->required = from->required;

@@ -13,6 +13,7 @@
 #include "table/format.h"
 #include "table/kernel_error.h"
 #include "table/vip/kind_change.h"
+#include "table/vip/learnt_port.h"
 #include "table/node_fault.h"
 #include "table/history_entry.h"
 #include "table/last_apply.h"
@@ -108,6 +109,7 @@ struct node
     bool removing; /* vipctl node remove; draining, too */
     bool witness;  /* votes, never owns */
     bool draining; /* vipctl drain */
+    bool is_drain_forced; /* That drain had --force. Since format 11. */
     int64_t drained_ms; /* ... since then, Unix, and by whom; to show */
     char drained_by[WHO_SIZE];
     char drained_by_sudo_user[WHO_SIZE];
@@ -318,6 +320,7 @@ struct table
     struct service services[SERVICES_MAX]; /* not touched beyond services_end */
     struct receiver receivers[RECEIVERS_MAX];
     struct alerts alerts;
+    struct learnt_ports learnt_ports;
     char mark[NAME_SIZE]; /* what the last COMMAND_MARK left: of the pretended next version alone (format.h) */
     /* Derived lookup indexes (linear probing, slot + 1, 0 = empty), rebuilt by table_index(). */
     uint16_t by_name[TABLE_HASH];

@@ -64,6 +64,8 @@ uint32_t format_since(enum command_type type)
         return ROLE_ANSWERS_FORMAT;
     case COMMAND_PAUSE:
         return PAUSE_FORMAT;
+    case COMMAND_PORTS:
+        return READINESS_FORMAT;
 #if VIPD_PRETEND_FORMAT
     case COMMAND_MARK:
         return FORMAT_LAST;

@@ -63,6 +63,9 @@ static bool validate_stored_vip(const struct apply *apply, int slot)
     if (open_ports_count(texts.ports) < 0) {
         return false;
     }
+    if (!ignored_ports_are_valid(texts.ignore_ports)) {
+        return false;
+    }
     if (!check_routes(apply, texts.route)) {
         return false;
     }

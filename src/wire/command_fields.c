@@ -70,7 +70,8 @@ static FIELDS(NODE_REPORT,
 static FIELDS(DRAIN,
     NODE(command, drain.node),
     UINT(command, drain.id),
-    BOOL(command, drain.on));
+    BOOL(command, drain.on),
+    BOOL(command, is_forced, .since = READINESS_FORMAT));
 
 static FIELDS(LEAVE,
     NODE(command, leave.node),
@@ -182,6 +183,22 @@ static FIELDS(UNBAR,
     TEXT(command, unbar.check),
     NODE(command, unbar.node),
     UINT(command, unbar.id));
+
+static FIELDS(PORT_UPDATE,
+    VIP(port_update, vip),
+    UINT(port_update, moved),
+    UINT(port_update, number),
+    BOOL(port_update, is_udp),
+    UINT_UPTO(port_update, sign, PORT_SIGNS_N - 1),
+    UINT_UPTO(port_update, facts, PORT_FACTS_ALL),
+    UINT_UPTO(port_update, impact, PORT_IMPACT_OUTAGE),
+    BOOL(port_update, fails_since_arrival),
+    BOOL(port_update, is_forgotten));
+
+static FIELDS(PORTS,
+    NODE(command, ports.node),
+    UINT(command, ports.id),
+    POINTER(command, ports.items, ports.n_items, PORT_UPDATES_MAX, PORT_UPDATE));
 
 static FIELDS(LONG_LEASE, UINT(command, long_lease.index));
 
@@ -491,6 +508,7 @@ const struct field *command_get_field_table(uint64_t type)
         [COMMAND_UNDO] = UNDO,
         [COMMAND_UNBAR] = UNBAR,
         [COMMAND_PAUSE] = PAUSE,
+        [COMMAND_PORTS] = PORTS,
 #if VIPD_PRETEND_FORMAT
         [COMMAND_MARK] = MARK,
 #endif

@@ -19,6 +19,7 @@ union command_item
     struct link link;
     struct conflict_item conflict;
     struct reached_item reached;
+    struct port_update port_update;
     struct vip_item vip;
     struct group group;
     struct node_item node_item;

@@ -64,6 +64,15 @@ static FIELDS(LAST_APPLY,
     STRUCT(last_apply, watched, WATCHED_FIELDS),
     TEXT(last_apply, why));
 
+static FIELDS(LEARNT_PORT,
+    VIP(learnt_port, vip),
+    UINT(learnt_port, number),
+    BOOL(learnt_port, is_udp),
+    UINT_UPTO(learnt_port, facts, PORT_FACTS_ALL),
+    UINT_UPTO(learnt_port, impact, PORT_IMPACT_OUTAGE),
+    BOOL(learnt_port, fails_since_arrival),
+    ARRAY(learnt_port, sign_bits, PORT_SIGN_BITS, NUMBER));
+
 FIELDS(SNAPSHOT_HEAD,
     TEXT(table, cluster),
     UINT(table, cluster_id),
@@ -95,7 +104,8 @@ FIELDS(SNAPSHOT_HEAD,
     STRUCT(table, kinds, KIND_CHANGES, .since = 9),
     STRUCT(table, last_apply, LAST_APPLY, .since = UNDO_FORMAT),
     UINT_UPTO(table, pause_clock.now_ms, PAUSE_CLOCK_MAX_MS, .since = PAUSE_FORMAT),
-    INT_FROM(table, pause_clock.origin_ms, -(int64_t)PAUSE_CLOCK_MAX_MS, PAUSE_CLOCK_MAX_MS, .since = PAUSE_FORMAT));
+    INT_FROM(table, pause_clock.origin_ms, -(int64_t)PAUSE_CLOCK_MAX_MS, PAUSE_CLOCK_MAX_MS, .since = PAUSE_FORMAT),
+    LIST(table, learnt_ports.items, learnt_ports.n, LEARNT_PORTS_TOTAL_MAX, LEARNT_PORT, .since = READINESS_FORMAT));
 
 FIELDS(SNAPSHOT_NODE,
     UINT(node, id),
@@ -135,7 +145,8 @@ FIELDS(SNAPSHOT_NODE,
     UINT(node, yielded_ms, .since = 8),
     UINT(node, removal_index, .since = 9),
     LIST(node, faults.dead_ports.items, faults.dead_ports.n, DEAD_PORTS_MAX, DEAD_PORT_FIELDS, .since = 10),
-    UINT_UPTO(node, faults.gateway, GATEWAY_CONTACT_LOST, .since = 10));
+    UINT_UPTO(node, faults.gateway, GATEWAY_CONTACT_LOST, .since = 10),
+    BOOL(node, is_drain_forced, .since = READINESS_FORMAT));
 
 FIELDS(SNAPSHOT_CHECK,
     STRUCT(check, spec, CHECK_FIELDS),
@@ -199,6 +210,9 @@ FIELDS(SNAPSHOT_VIP_STATE,
     UINT_UPTO(vip, fallback_node, NODES_MAX, .since = 7),
     PART(vip, kind_change, KIND_CHANGE, .since = 9),
     UINT_UPTO(vip, pause_end_ms, PAUSE_CLOCK_MAX_MS + PAUSE_MAX_LENGTH_MS, .since = PAUSE_FORMAT),
+    UINT_UPTO(vip, origin_node, NODES_MAX, .since = READINESS_FORMAT),
+    BOOL(vip, is_pin_forced, .since = READINESS_FORMAT),
+    BOOL(vip, is_move_forced, .since = READINESS_FORMAT),
     INT64(vip, unheld_since_ms, .since = 9, .until = 10));
 
 FIELDS(SNAPSHOT_HISTORY,

@@ -1,6 +1,7 @@
 /* Whether a table that was read from a snapshot hangs together. */
 
 #include "table/object.h"
+#include "table/vip/readiness.h"
 #include "wire/snapshot_parts.h"
 
 static bool in_set(uint64_t set, int slot)
@@ -35,7 +36,7 @@ static bool vip_sound(const struct table *table, uint64_t nodes, int slot)
     const struct vip *vip = &table->vips[slot];
 
     if (!in_set(nodes, vip->owner) || !in_set(nodes, vip->prev) || !in_set(nodes, vip->settings.pinned) ||
-        !in_set(nodes, vip->home - 1) ||
+        !in_set(nodes, vip->home - 1) || !in_set(nodes, vip->origin_node - 1) ||
         (vip->settings.nodes & ~nodes) != 0 || !prefers_known(nodes, vip->settings.prefers, vip->settings.n_prefers) ||
         (vip->group != SLOT_NONE && table->groups[vip->group].name[0] == '\0') || !checks_known(table, vip->settings.checks)) {
         return false;
@@ -151,6 +152,6 @@ bool snapshot_references_are_valid(const struct table *table)
             return false;
         }
     }
-    return maintenance_sound(table) && services_sound(table) && receivers_sound(table) &&
+    return maintenance_sound(table) && services_sound(table) && receivers_sound(table) && readiness_is_valid(table) &&
            (table->voters & ~nodes) == 0 && __builtin_popcountll(table->voters) <= VOTERS_MAX;
 }

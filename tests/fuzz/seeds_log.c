@@ -460,6 +460,18 @@ static void serving(void)
     }
 }
 
+/* The owner of the first VIP reports a port that fails. */
+static void ports(void)
+{
+    const struct vip *vip = &table.vips[0];
+    const struct port_update update = {.moved = vip->moved, .number = 80, .sign = PORT_SIGN_NO_SOCKET, .impact = PORT_IMPACT_OUTAGE};
+    const struct command command = {.type = COMMAND_PORTS, .ports = {vip->owner, table.nodes[vip->owner].id, 1, &update}};
+    size_t start = log_len + 2;
+
+    entry(&command, NULL);
+    seed("command", "ports", log_bytes + start, log_len - start);
+}
+
 /* Adds a routed VIP with a unit and a link-local VIP, which need format 6. */
 static void add_later_vips(void)
 {
@@ -496,6 +508,7 @@ static void newest_log(void)
     maintenance();
     timing_and_later_commands();
     serving();
+    ports();
     fence(NULL);
     of_node(COMMAND_CLEAR, 0, NULL);
     of_node(COMMAND_ADMIT, 0, NULL);

@@ -58,6 +58,11 @@ static size_t take_array(struct command *command, const void **ret_array, size_t
         *ret_array = command->delivery.alerts;
         command->delivery.alerts = NULL;
         return sizeof command->delivery.alerts[0];
+    case COMMAND_PORTS:
+        *ret_n = command->ports.n_items;
+        *ret_array = command->ports.items;
+        command->ports.items = nullptr;
+        return sizeof command->ports.items[0];
     case COMMAND_CONFLICT:
         *ret_n = command->conflict.n_items;
         *ret_array = command->conflict.items;

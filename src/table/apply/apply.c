@@ -12,6 +12,7 @@
 #include "table/detail.h"
 #include "table/role_bar.h"
 #include "table/upgrade.h"
+#include "table/vip/readiness.h"
 
 static void apply_body(const struct apply *apply)
 {
@@ -105,6 +106,8 @@ static void apply_body(const struct apply *apply)
         return apply_unbar(apply);
     case COMMAND_PAUSE:
         return apply_pause(apply);
+    case COMMAND_PORTS:
+        return readiness_apply_updates(apply);
     case COMMAND_OUTAGE:
         return apply_outage(apply);
     case COMMAND_CHECK_SET:
@@ -140,6 +143,9 @@ void table_apply(struct table *table, uint64_t index, const struct command *comm
         if (table->changed == index) {
             blocked_add_refusals(table);
             role_bar_update_checks(table);
+        }
+        if (table_get_definitions_index(table) == index) {
+            readiness_remove_obsolete_ports(table);
         }
         if (outcome.code == OUTCOME_DONE && table->changed != index) {
             outcome.index = 0;

@@ -9,6 +9,7 @@
 #include "table/vip/first_probe.h"
 #include "table/format.h"
 #include "table/vip/provider.h"
+#include "table/vip/readiness.h"
 
 #include "table/history.h"
 
@@ -245,6 +246,7 @@ void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enu
     }
     provider_apply_move(apply->table, vip, from, had_obstacle);
     fallback_apply_move(apply->table, vip, from);
+    readiness_apply_move(apply->table, (int)(vip - apply->table->vips));
     vip->silence = 0;
     apply_mark_table_changed(apply);
 }

@@ -4,6 +4,7 @@
 
 #include "table/apply/apply.h"
 #include "table/apply/former.h"
+#include "table/vip/readiness.h"
 #include "table/detail.h"
 #include "table/vip/fallback.h"
 #include "table/format.h"
@@ -339,6 +340,9 @@ void apply_forget_node(const struct apply *apply, int node)
         if (vip->fallback_node == node + 1) {
             vip->fallback_node = 0;
         }
+        if (vip->origin_node == node + 1) {
+            vip->origin_node = 0;
+        }
         if (vip->provider_node == node + 1) {
             vip->provider_node = 0;
         }
@@ -353,6 +357,7 @@ void apply_forget_node(const struct apply *apply, int node)
         at->n_prefers = forget_prefer(at->prefers, at->n_prefers, node);
     }
     apply_groups_forget(apply);
+    readiness_forget_node(table, node);
     apply_maintenance_forget(apply, node);
 }
 

@@ -94,6 +94,10 @@ const struct attribute VIP_ATTRIBUTES[] = {
      * other hosts. The protocols are `tcp`, which is the default, `udp` and `sctp`. */
     {"ports", VIP_SET_PORTS, &ATTRIBUTE_OPEN_PORTS, STRING_FIELD(ports), .since = 8, .value = "PORT,..",
      .help = "close all ports to other hosts, except these and those of the VIP's services; an example is 443/tcp,53/udp,10000-20000/udp (default: all)"},
+    /** Default: `[22/tcp]`. vipd neither probes nor judges these ports, and still counts their clients. The value is a
+     * list as in `ports`, `all` or `none`. */
+    {"ignore-ports", VIP_SET_IGNORE_PORTS, &ATTRIBUTE_IGNORED_PORTS, STRING_FIELD(ignore_ports), .since = 11, .value = "PORT,..",
+     .help = "neither probe nor judge these ports, such as 25/tcp,5060/udp; also takes \"all\" and \"none\" (default: 22/tcp)"},
     {"pinned", VIP_SET_PINNED, &ATTRIBUTE_PINNED, SETTING_FIELD(pinned), .help = "whether vip move has pinned the VIP to a node"},
 };
 const int VIP_ATTRIBUTES_N = LENGTH(VIP_ATTRIBUTES);

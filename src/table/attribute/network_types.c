@@ -402,10 +402,13 @@ const struct attribute_type ATTRIBUTE_COMMUNITIES = {
 
 #define OPEN_PORTS_EXAMPLE "[80, 443, 53/udp, 10000-20000/udp]"
 
-/* Parses a list of ports, and stores it as one comma-separated string. `all` is stored as "". */
-static int parse_open_ports(struct config_reader *reader, const struct document_node *value, void *object)
+/* Parses up to `max` ports or ranges, and stores them as one comma-separated string. `all` is stored as it
+ * is. */
+static int parse_port_list(struct config_reader *reader, const struct document_node *value, void *object,
+                           int max)
 {
-    struct buffer list = buffer_from_array(attribute_get_parsed_field(reader, object), OPEN_PORTS_SIZE);
+    struct buffer list =
+        buffer_from_array(attribute_get_parsed_field(reader, object), reader->key->attribute->size);
     int n_ranges = 0;
 
     memset(list.bytes, 0, list.size);
@@ -418,6 +421,7 @@ static int parse_open_ports(struct config_reader *reader, const struct document_
             if (value->kind == DOCUMENT_LIST && value->n > 1) {
                 return config_refuse(reader, item, "'all' cannot be combined with other ports");
             }
+            buffer_append(&list, "all");
             return 0;
         }
         int n_added = open_ports_count(item->text);
@@ -428,17 +432,32 @@ static int parse_open_ports(struct config_reader *reader, const struct document_
                                  item->text);
         }
         n_ranges += n_added;
-        if (n_ranges > OPEN_PORTS_MAX) {
+        if (n_ranges > max) {
             return config_refuse(reader, item,
                                  "'%.60s' exceeds the limit of %d ports or ranges of ports for a VIP",
-                                 item->text, OPEN_PORTS_MAX);
+                                 item->text, max);
         }
         buffer_append(buffer_append_separator(&list, ","), item->text);
     }
-    if (n_ranges == 0) {
+    return 0;
+}
+
+/* `all` is stored as "". */
+static int parse_open_ports(struct config_reader *reader, const struct document_node *value, void *object)
+{
+    char *list = attribute_get_parsed_field(reader, object);
+    int err = parse_port_list(reader, value, object, OPEN_PORTS_MAX);
+
+    if (err != 0) {
+        return err;
+    }
+    if (list[0] == '\0') {
         return config_refuse(reader, value,
                              "an empty list of ports is ambiguous: expected 'all', or a list like %s",
                              OPEN_PORTS_EXAMPLE);
+    }
+    if (streq(list, "all")) {
+        memset(list, 0, OPEN_PORTS_SIZE);
     }
     return 0;
 }
@@ -473,4 +492,67 @@ const struct attribute_type ATTRIBUTE_OPEN_PORTS = {
     .parse = parse_open_ports,
     .format = format_open_ports,
     .validate = validate_open_ports,
+};
+
+/* ------------------------------------------------------------------ ignored ports */
+
+static bool is_keyword_none(const struct document_node *value)
+{
+    FOR_LISTED(item, value) {
+        if (item->kind != DOCUMENT_SCALAR || strcasecmp(item->text, "none") != 0) {
+            return false;
+        }
+    }
+    return true; /* An empty list means the same. */
+}
+
+/* The default is stored as "", however it is spelt, so that exports and diffs leave it out. */
+static int parse_ignored_ports(struct config_reader *reader, const struct document_node *value, void *object)
+{
+    char *list = attribute_get_parsed_field(reader, object);
+
+    if (is_keyword_none(value)) {
+        strncpy(list, "none", IGNORED_PORTS_SIZE);
+        return 0;
+    }
+    int err = parse_port_list(reader, value, object, IGNORED_PORTS_MAX);
+    if (strcasecmp(list, IGNORED_PORTS_DEFAULT) == 0 || streq(list, "22")) {
+        memset(list, 0, IGNORED_PORTS_SIZE);
+    }
+    return err;
+}
+
+static bool validate_ignored_ports(const struct apply *apply, const struct attribute *row, const void *object)
+{
+    const char *list = attribute_get_field(row, object);
+
+    if (!ignored_ports_are_valid(list)) {
+        return refuse(apply, OUTCOME_INVALID, "%.60s is not a valid list of ports", list);
+    }
+    return true;
+}
+
+static void format_ignored_ports(struct attribute_writer *writer, const struct attribute *row,
+                                 const void *object)
+{
+    const char *list = attribute_get_field(row, object);
+
+    if (list[0] == '\0') {
+        writer->put_keyword(writer, IGNORED_PORTS_DEFAULT);
+    } else if (streq(list, "all")) {
+        writer->put_keyword(writer, "all");
+    } else if (streq(list, "none")) {
+        writer->put_keyword(writer, "none");
+    } else {
+        attribute_format_comma_list(writer, row, object);
+    }
+}
+
+const struct attribute_type ATTRIBUTE_IGNORED_PORTS = {
+    .kinds = CONFIG_SCALAR | CONFIG_LIST,
+    .form = FORM_NAMES,
+    .expects = "'all', 'none', or a list of ports like [22, 5060/udp]",
+    .parse = parse_ignored_ports,
+    .format = format_ignored_ports,
+    .validate = validate_ignored_ports,
 };

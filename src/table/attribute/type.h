@@ -91,14 +91,15 @@ extern const struct attribute_type ATTRIBUTE_APART;            /* a list of the 
 extern const struct attribute_type ATTRIBUTE_PINNED;           /* an int8_t with a node's slot */
 
 /* network_types.c defines these types. Each list is stored as one comma-separated string. */
-extern const struct attribute_type ATTRIBUTE_ADDRESS;     /* a struct prefix */
-extern const struct attribute_type ATTRIBUTE_DEV;         /* an interface name in a char[DEV_SIZE] */
-extern const struct attribute_type ATTRIBUTE_VMAC;        /* a uint16_t, as in table/vip/vmac.h */
-extern const struct attribute_type ATTRIBUTE_LINKS;       /* a list of tracked interfaces */
-extern const struct attribute_type ATTRIBUTE_ROUTES;      /* a list of routes */
-extern const struct attribute_type ATTRIBUTE_RULES;       /* a list of policy routing rules */
-extern const struct attribute_type ATTRIBUTE_COMMUNITIES; /* a list of BGP communities */
-extern const struct attribute_type ATTRIBUTE_OPEN_PORTS;  /* a list of ports with their protocols */
+extern const struct attribute_type ATTRIBUTE_ADDRESS;       /* a struct prefix */
+extern const struct attribute_type ATTRIBUTE_DEV;           /* an interface name in a char[DEV_SIZE] */
+extern const struct attribute_type ATTRIBUTE_VMAC;          /* a uint16_t, as in table/vip/vmac.h */
+extern const struct attribute_type ATTRIBUTE_LINKS;         /* a list of tracked interfaces */
+extern const struct attribute_type ATTRIBUTE_ROUTES;        /* a list of routes */
+extern const struct attribute_type ATTRIBUTE_RULES;         /* a list of policy routing rules */
+extern const struct attribute_type ATTRIBUTE_COMMUNITIES;   /* a list of BGP communities */
+extern const struct attribute_type ATTRIBUTE_OPEN_PORTS;    /* a list of ports with their protocols */
+extern const struct attribute_type ATTRIBUTE_IGNORED_PORTS; /* the same, or "all" or "none" */
 
 /* program_types.c defines these types. */
 extern const struct attribute_type ATTRIBUTE_PROGRAM;   /* a file name without a path */

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/base.h"
+#include "table/limits.h"
 
 static const struct
 {
@@ -94,4 +95,33 @@ int open_ports_count(const char *list)
         n++;
     }
     return n;
+}
+
+bool open_ports_contain(const char *list, uint8_t protocol, uint16_t port)
+{
+    struct open_ports item;
+
+    while (open_ports_parse_next(&list, &item)) {
+        if (item.protocol == protocol && item.range.first <= port && port <= item.range.last) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool ignored_ports_are_valid(const char *value)
+{
+    if (streq(value, "all") || streq(value, "none")) {
+        return true;
+    }
+    int n_ranges = open_ports_count(value);
+    return n_ranges >= 0 && n_ranges <= IGNORED_PORTS_MAX;
+}
+
+bool ignored_ports_contain(const char *value, uint8_t protocol, uint16_t port)
+{
+    if (streq(value, "all")) {
+        return true;
+    }
+    return open_ports_contain(value[0] == '\0' ? IGNORED_PORTS_DEFAULT : value, protocol, port);
 }

@@ -166,6 +166,7 @@ struct vip_texts
     char community[COMMUNITIES_SIZE]; /* the BGP communities of the VIP's route (table/vip/community.h) */
     char managed_by[NAME_SIZE];       /* the program that owns the VIP (table/managed.h) */
     char ports[OPEN_PORTS_SIZE];      /* the ports that other hosts may reach; empty: all (table/vip/open_ports.h) */
+    char ignore_ports[IGNORED_PORTS_SIZE]; /* the ports that are not judged; empty: the default (likewise) */
 };
 
 /* The texts of all VIPs, for table/vip/vip_texts.c alone. What is never touched takes no memory. */
@@ -225,6 +226,10 @@ struct vip
     uint8_t fallback_node; /* one more than the slot of the node that it returns to if its units fail after a planned move; 0 = none */
     uint8_t dry_run_node;  /* one more than the slot of the node that was asked for a dry run of that program; 0 = none */
     bool has_dry_run_passed;
+    /* These three decide whether a failing port undoes a move. Since format 11. */
+    uint8_t origin_node; /* one more than the slot of the node that it left by a planned move which can be undone; 0 = none */
+    bool is_pin_forced;  /* Its pin was set with --force. */
+    bool is_move_forced; /* Its last move was that of a forced pin or drain. */
 };
 
 /* A user can see it: of one that was deleted only the address is still there. */

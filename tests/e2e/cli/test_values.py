@@ -49,6 +49,7 @@ INVALID_VALUES = [
     ("vip", "every-node", "every-node", "every_node", WORDS),
     ("vip", "community", "community", "community", ["1", "65536:1", "1:2:3:4", "a\tb", LONG]),
     ("vip", "ports", "ports", "ports", ["0", "65536", "080", "90-80", "80-", "80/icmp", "http", "80,all", "a\tb", LONG]),
+    ("vip", "ignore-ports", "ignore-ports", "ignore_ports", ["0", "80/icmp", "ssh", "80,all", "a\tb", LONG]),
     ("vip", "unit", "unit", "unit", ["../a.service", "a b", "a.service,a.service", "\u0435.service", "a\tb", LONG]),
     ("vip", "attach", "attach", "attach", ["/bin/sh", ".x", "x" * 32, "\u0435"]),
     ("vip", "vmac", "vmac", "vmac", ["256", "maybe", "5x", "\u0663", "a\tb", LONG]),

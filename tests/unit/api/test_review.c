@@ -247,6 +247,7 @@ static const struct attribute_sample SAMPLES[] = {
     {"vips", "source-subnet", .valid = AT "source-subnet: true"},
     {"vips", "stateless", .valid = AT "stateless: true", AT "stateless: true, group: g"},
     {"vips", "ports", .valid = AT "ports: [80, 53/udp, 5000-5010/sctp]", AT "ports: []"},
+    {"vips", "ignore-ports", .valid = AT "ignore-ports: [25, 5060/udp]", AT "ignore-ports: [none, 25]"},
     {"checks", "http", .valid = "http: \"http://127.0.0.1/\"", "http: ftp"},
     {"checks", "tcp", .valid = "tcp: \"127.0.0.1:80\"", "tcp: nowhere"},
     {"checks", "exec", .valid = "exec: test.sh", "exec: /bin/sh"},

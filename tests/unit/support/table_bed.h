@@ -21,7 +21,7 @@
 #include "empty_table.h"
 
 static struct table table;
-static struct table copy;
+static struct table copy __attribute__((unused));
 static struct outcome outcome;
 static struct move moves[VIPS_MAX] __attribute__((unused));
 

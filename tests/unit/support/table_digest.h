@@ -381,9 +381,33 @@ static uint64_t digest_alerts(uint64_t hash, const struct alerts *alerts)
     return hash;
 }
 
+static uint64_t digest_readiness(uint64_t hash, const struct table *table)
+{
+    FOR_FIRST(port, table->learnt_ports.items, table->learnt_ports.n) {
+        hash = digest_number(digest_number(digest_number(hash, port->vip), port->number), port->is_udp);
+        hash = digest_number(digest_number(digest_number(hash, port->facts), port->impact), port->fails_since_arrival);
+        FOR_ALL(set, port->sign_bits) {
+            hash = digest_number(hash, *set);
+        }
+    }
+    FOR_USED_VIPS(slot, vip, table) {
+        if (vip->origin_node != 0 || vip->is_pin_forced || vip->is_move_forced) {
+            hash = digest_number(digest_number(hash, (uint64_t)slot), vip->origin_node);
+            hash = digest_number(digest_number(hash, vip->is_pin_forced), vip->is_move_forced);
+        }
+    }
+    FOR_EACH_NODE(slot, node, table) {
+        if (node->is_drain_forced) {
+            hash = digest_number(hash, (uint64_t)slot);
+        }
+    }
+    return hash;
+}
+
 static uint64_t digest_receivers(uint64_t hash, const struct table *table)
 {
     hash = digest_alerts(hash, &table->alerts);
+    hash = digest_readiness(hash, table);
     for (int i = 0; i < RECEIVERS_MAX; i++) {
         const struct receiver *receiver = &table->receivers[i];
 

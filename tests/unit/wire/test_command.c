@@ -27,6 +27,7 @@ static struct
     struct vip_spec specs[VIPS_MAX];
     struct conflict_item items[CONFLICTS_MAX];
     struct reached_item reached[REACHED_MAX];
+    struct port_update ports[PORT_UPDATES_MAX];
     uint16_t slots[3];
 } mem;
 
@@ -338,6 +339,12 @@ static struct command sample(enum command_type type)
         TEXT_COPY(command.unbar.check, "primary");
         command.unbar.node = NODES_MAX - 1;
         command.unbar.id = UINT64_MAX;
+        break;
+    case COMMAND_PORTS:
+        command.ports = (struct ports_command){NODES_MAX - 1, UINT64_MAX, PORT_UPDATES_MAX, mem.ports};
+        FOR_ALL(update, mem.ports) {
+            *update = (struct port_update){UINT64_MAX, VIPS_MAX - 1, UINT16_MAX, true, PORT_SIGNS_N - 1, PORT_FACTS_ALL, PORT_IMPACT_OUTAGE, true, true};
+        }
         break;
     case COMMAND_UNDO:
         command.undo = (struct undo_command){UINT64_MAX, UNDO_FAILED, "web", "VIP web is not served"};

@@ -287,6 +287,20 @@ static void random_conflict(struct command *command, int node)
     }
 }
 
+static void random_ports(struct command *command, int node)
+{
+    static struct port_update updates[8];
+
+    FOR_ALL(update, updates) {
+        uint16_t vip = (uint16_t)below((unsigned)table.vips_end + 1);
+
+        *update = (struct port_update){.moved = table.vips[vip].moved, .vip = vip, .number = (uint16_t)(20 + below(4)), .is_udp = below(2),
+                                       .sign = (enum port_sign)below(PORT_SIGNS_N), .facts = (uint8_t)below(PORT_FACTS_ALL + 1),
+                                       .impact = (enum port_impact)below(3), .fails_since_arrival = below(2), .is_forgotten = below(8) == 0};
+    }
+    command->ports = (struct ports_command){(int8_t)node, table.nodes[node].id, LENGTH(updates), updates};
+}
+
 static void random_reached(struct command *command)
 {
     static struct reached_item items[3];
@@ -649,6 +663,9 @@ static void random_command(struct command *command, struct move *moves, struct v
     case COMMAND_UNBAR:
         TEXT_COPY(command->unbar.check, table.checks[0].spec.name);
         command->unbar.id = table.nodes[0].id;
+        break;
+    case COMMAND_PORTS:
+        random_ports(command, node);
         break;
     case COMMAND_UNDO:
         command->undo = (struct undo_command){table.revision, (enum undo_state)below(UNDO_STATES_N), "web", "it is not served"};
