@@ -176,7 +176,7 @@ groups:
         expr: |
           max_over_time(max by (cluster, cause, severity) (vipd_problems{
             cause!~"vip-unheld|vip-move-overdue|vip-not-serving|vip-unreachable|node-down|node-stopped",
-            cause!~"check-failing|role-missing|role-duplicated|backend-failing|backends-failing|backend-role-duplicated",
+            cause!~"check-failing|port-failing|role-missing|role-duplicated|backend-failing|backends-failing|backend-role-duplicated",
             cause!~"node-drained|maintenance-interrupted|mixed-versions|key-rotation-unfinished"
           } > 0)[30s:5s])
           or count_over_time(max by (cluster, cause, severity) (vipd_problems{cause=~"node-drained|maintenance-interrupted"} > 0)[16m:1m]) >= 15
@@ -224,6 +224,15 @@ groups:
         annotations:
           summary: "Check {{ $labels.check }} fails on {{ $labels.instance }}"
           action: "vipctl check show {{ $labels.check }}"
+
+      # One fault of a node is one alert, however many VIPs have the port. If it takes a VIP down, VipOutage pages.
+      - alert: VipdPortFails
+        expr: count by (cluster, instance, protocol, port) (vipd_vip_port_ready == 0)
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Port {{ $labels.port }}/{{ $labels.protocol }} of {{ $value }} VIPs fails on {{ $labels.instance }}"
+          action: "vipctl status names the VIPs and the sign; start the server on that node, or open its firewall"
 
       - alert: VipdRoleMissing
         expr: max by (cluster, check) (vipd_check_role_holders) == 0

@@ -174,6 +174,11 @@ struct api_survey
     int next; /* node slot to be looked at; NODES_MAX = done */
     uint32_t stranded[NODES_MAX];                 /* VIPs that nobody could hold without that node ... */
     uint16_t named[NODES_MAX][API_SURVEY_NAMED];  /* ... the first of them, by slot */
+    struct
+    {
+        uint32_t n_vips; /* VIPs that would go to a node which fails one of their ports ... */
+        int vip, node;   /* ... the first of them, and that node */
+    } unready[NODES_MAX];
 };
 
 /* What would follow from a change: api_trial(). */

@@ -64,7 +64,10 @@ static const struct metric METRICS[] = {
      * unreachable](../configure/vips.md#a-vip-is-held-but-unreachable). */
     [METRIC_VIP_REACHED] = {"vip_reached", "gauge", "vip",
         "1 if the VIP is reachable from other nodes."},
-    /** Only the VIP's owner has it, for the [ports that have served](../configure/health.md#without-a-check). */
+    /** Each node has it for itself. It is absent while [the state](../configure/readiness.md) is unknown, and without a quorum. */
+    [METRIC_VIP_PORT_READY] = {"vip_port_ready", "gauge", "vip,protocol,port",
+        "1 if this port of the VIP works on this node, and 0 if it fails."},
+    /** Only the VIP's holder has it, for the [ports that clients use](../configure/readiness.md). */
     [METRIC_VIP_ATTEMPTS_TOTAL] = {"vip_attempts_total", "counter", "vip,protocol,port",
         "The SYNs and UDP datagrams that clients have sent since the VIP came to its node."},
     [METRIC_VIP_ANSWERS_TOTAL] = {"vip_answers_total", "counter", "vip,protocol,port",

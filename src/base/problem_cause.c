@@ -84,6 +84,10 @@ static const struct problem_cause_row CAUSES[] = {
     /** A VIP depends on a health check that runs on every node and tests the VIP's own address or unit, which
      * cannot show that another node works. Or it requires a check with scope `owner`, and has no unit. */
     [PROBLEM_CHECK_CIRCULAR] = {"check-circular", "checks", WARNING(120)},
+    /** A port that clients use [fails on a node](../configure/readiness.md), which is the VIP's holder or a standby. */
+    [PROBLEM_PORT_FAILING] = {"port-failing", "readiness", WARNING(10)},
+    /** vipd [cannot tell](../configure/readiness.md#what-vipd-misses) whether a port works on some node. This is a note. */
+    [PROBLEM_PORT_UNKNOWN] = {"port-unknown", "readiness", SILENT},
     /** No node passes a role check. */
     [PROBLEM_ROLE_MISSING] = {"role-missing", "checks", NAMED(SEVERITY_WARNING, "VipdRoleMissing",
         "check {subject}: no node has the role",

@@ -21,6 +21,8 @@
 #include "api/service/service_plan.h"
 #include "api/vip/bgp.h"
 #include "api/vip/group.h"
+#include "api/vip/port_failures.h"
+#include "api/vip/readiness_rows.h"
 #include "document/cluster_document.h"
 #include "ownership/core.h"
 #include "ownership/standing/impairments.h"
@@ -216,6 +218,7 @@ static struct value *explain_vip(const struct api_call *call, const char *name)
     struct value *result = value_row(call->arena, "vip %p", api_make_vip_row(call, slot));
     put_candidates(call, result, slot);
     put_checks(call, result, &call->table->vips[slot]);
+    api_put_readiness(call, result, slot);
     value_fill(call->arena, result, "kernel_errors %p", api_explain_kernel_errors(call, &call->table->vips[slot]));
     struct value *reachability = api_explain_reachability(call, slot);
     if (!api_has_quorum(call->view)) {
@@ -255,6 +258,21 @@ static void explain_checks(const struct api_call *call, struct value *rows, int 
                 add_requirement(call, rows, CONDITION_CHECK_FAILS, true, "check %s passes", at->spec.name);
             }
         }
+    }
+}
+
+static void explain_ports(const struct api_call *call, struct value *rows, int node)
+{
+    struct port_failures failures;
+
+    if (!api_has_quorum(call->view)) {
+        return;
+    }
+    api_list_port_failures(call->table, 1ull << node, &failures);
+    FOR_FIRST(failure, failures.items, failures.n) {
+        value_push(call->arena, rows,
+                   value_row(call->arena, "ok %d, text %s, cause %s", false, api_describe_port_failure(call, failure),
+                             problem_cause_to_string(PROBLEM_PORT_FAILING)));
     }
 }
 
@@ -406,6 +424,7 @@ static struct value *explain_node(const struct api_call *call, const char *name)
         }
     }
     explain_checks(call, rows, slot);
+    explain_ports(call, rows, slot);
     const char *slows = api_describe_timing_slowdown(call, slot);
     if (slows != NULL) {
         add_requirement(call, rows, CONDITION_SLOWS_TIMING, false, "%s", slows);
@@ -501,6 +520,18 @@ static struct value *add_vips_awaiting_role(const struct api_call *call, const s
     return list_vip_names(call, awaiting);
 }
 
+static struct value *list_unready_targets(const struct api_call *call, uint32_t n_moves)
+{
+    struct value *rows = value_array(call->arena);
+    struct port_failures failures;
+
+    api_list_ports_lost_by_moves(call->table, call->scratch->moves, n_moves, &failures);
+    FOR_FIRST(failure, failures.items, failures.n) {
+        value_push(call->arena, rows, api_make_port_failure_row(call, failure));
+    }
+    return rows;
+}
+
 struct value *api_preview_moves(const struct api_call *call)
 {
     struct plan_input input = api_make_plan_input(call->view);
@@ -527,6 +558,7 @@ struct value *api_preview_moves(const struct api_call *call)
     struct value *result = value_row(call->arena, "moves %u, quorum %d, voters %u, voters_left %u, rows %p, nowhere %p, services %p", n,
                                      survivors.has_quorum, __builtin_popcountll(call->table->voters), survivors.n_voters, rows, nowhere,
                                      api_predict_move_effects_on_services(call, call->scratch->moves, n, call->scratch->taken, failed));
+    value_put(call->arena, result, "unready", list_unready_targets(call, n));
     if (value_first(awaiting) != NULL) {
         value_put(call->arena, result, "awaits_role", awaiting);
     }

@@ -9,6 +9,7 @@
 #include "api/request/call.h"
 #include "api/service/service.h"
 #include "api/vip/bgp.h"
+#include "api/vip/readiness_rows.h"
 #include "base/metric.h"
 #include "ownership/core.h"
 #include "table/history.h"
@@ -374,6 +375,8 @@ struct value *api_list_metric_families(const struct api_call *call)
         add_health_check_metrics(&writer, metrics);
         add_role_metrics(&writer);
         add_bgp_metrics(&writer);
+        begin_metric_family(&writer, METRIC_VIP_PORT_READY);
+        api_append_readiness_samples(call, writer.samples);
         if (call->table->services_end > 0) {
             add_service_metrics(&writer, metrics);
             add_backend_metrics(&writer);

@@ -88,6 +88,25 @@ static uint32_t add_vips_without_successor(const struct api_view *view, const st
     return n_added;
 }
 
+/* The planner prefers nodes that fail fewer ports, so if its choice fails one, no other node is ready. Its plan must be in the scratch. */
+static void find_unready_successors(const struct api_view *view, struct api_survey *survey, int node)
+{
+    FOR_VIPS(slot, vip, view->table) {
+        if (vip->owner == SLOT_NONE || !vip->settings.enabled || vip_is_paused(vip) || !has_bit(survey->lost_with[node], vip->owner)) {
+            continue;
+        }
+        int successor = view->scratch->plan.target[slot];
+        if (api_find_port_lost_by_move(view->table, slot, successor) == NULL) {
+            continue;
+        }
+        if (survey->unready[node].n_vips == 0) {
+            survey->unready[node].vip = slot;
+            survey->unready[node].node = successor;
+        }
+        survey->unready[node].n_vips++;
+    }
+}
+
 static void look_at(const struct api_view *view, struct api_survey *survey, int node)
 {
     uint64_t *lost = view->scratch->taken;
@@ -95,6 +114,7 @@ static void look_at(const struct api_view *view, struct api_survey *survey, int 
     survey->lost_with[node] = standing_find_lost_nodes(view->core, 1ull << node, view->now);
     uint32_t n_lost = lost_vips_find(view->core, node, view->now, &view->scratch->plan, view->scratch->moves, lost);
     n_lost += add_vips_without_successor(view, survey, node, lost);
+    find_unready_successors(view, survey, node);
     uint32_t n_named = 0;
     for (int slot = 0; slot < view->table->vips_end && n_named < MIN(n_lost, API_SURVEY_NAMED); slot++) {
         if (bitset_test(lost, slot)) {
@@ -147,6 +167,16 @@ static void find_lost_service(const struct api_call *call, struct node_loss *los
     }
 }
 
+static struct port_failure get_unready_successor(const struct table *table, const struct api_survey *survey, int node)
+{
+    struct port_failure failure = { .node = survey->unready[node].node, .vip = survey->unready[node].vip, .n_vips = survey->unready[node].n_vips };
+
+    if (failure.n_vips > 0) {
+        failure.port = api_find_port_lost_by_move(table, failure.vip, failure.node);
+    }
+    return failure.port != NULL ? failure : (struct port_failure){ 0 };
+}
+
 bool api_list_node_losses(const struct api_call *call, struct node_losses *ret)
 {
     const struct api_survey *survey = call->view->survey;
@@ -165,9 +195,10 @@ bool api_list_node_losses(const struct api_call *call, struct node_losses *ret)
             .keeps_quorum = standing_find_survivors(call->core, 1ull << node, call->now).has_quorum && !api_survivor_lacks_arbiter(call, node),
             .n_unheld = survey->stranded[node],
             .named_vips = survey->named[node],
+            .unready = get_unready_successor(call->table, survey, node),
         };
         find_lost_service(call, &loss);
-        if ((needs_quorum && !loss.keeps_quorum) || loss.n_unheld > 0 || loss.service != NULL) {
+        if ((needs_quorum && !loss.keeps_quorum) || loss.n_unheld > 0 || loss.service != NULL || loss.unready.n_vips > 0) {
             ret->items[ret->n] = loss;
             ret->n++;
         }
@@ -188,6 +219,9 @@ static struct value *make_loss_row(const struct api_call *call, const struct nod
     }
     if (loss->standby != SLOT_NONE) {
         value_fill(call->arena, row, "standby %s", call->table->nodes[loss->standby].name);
+    }
+    if (loss->unready.n_vips > 0) {
+        value_put(call->arena, row, "unready", api_make_port_failure_row(call, &loss->unready));
     }
     return row;
 }

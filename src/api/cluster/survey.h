@@ -4,6 +4,7 @@
 /* Reports the N-1 analysis: whether the cluster would survive the loss of any single node. */
 
 #include "api/request/call.h"
+#include "api/vip/port_failures.h"
 
 /* A node whose failure the cluster would not survive. */
 struct node_loss
@@ -15,6 +16,8 @@ struct node_loss
     const struct service *service; /* a service that would have no backend, or NULL */
     /* The node on which that service's backends fail. It is SLOT_NONE if they run on the lost node. */
     int standby;
+    /* A port that works now, but fails on the node that would get its VIP. Without one, `n_vips` is 0. */
+    struct port_failure unready;
 };
 
 struct node_losses

@@ -10,6 +10,7 @@
 #include "api/request/link_holder.h"
 #include "api/request/object.h"
 #include "api/request/refusal.h"
+#include "api/vip/readiness_rows.h"
 #include "ownership/core.h"
 #include "table/lookup.h"
 #include "wire/value.h"
@@ -126,6 +127,7 @@ struct value *api_show_vip(const struct api_call *call)
     }
     struct value *row = api_make_vip_row(call, slot);
     api_put_vip_keeping(call, &call->table->vips[slot], row);
+    api_put_readiness(call, row, slot);
     return value_fill(call->arena, row, "history %p", api_list_vip_history(call, call->table->vips[slot].name, SHOWN_HISTORY));
 }
 

@@ -11,6 +11,7 @@
 #include "base/utf8.h"
 #include "table/condition.h"
 #include "table/service/service_text.h"
+#include "table/vip/readiness.h"
 
 /* Warnings leave the rest of the table to critical alerts. */
 #define WARNINGS_MAX 64
@@ -94,15 +95,36 @@ static uint64_t make_key(const struct table *table, const struct problem *proble
 
     hash = hash_number(hash_number(hash, alert->severity), problem->kind);
     hash = hash_number(hash, problem->node != SLOT_NONE ? table->nodes[problem->node].id : 0);
+    if (problem->port.number != 0) {
+        return hash_number(hash_number(hash, problem->port.number), problem->port.is_udp);
+    }
     if (problem->kind == ALERT_SUBJECT_VIP) {
         return hash_vip(hash, table, problem->subject);
     }
     return hash_text(hash, alert->subject);
 }
 
+static bool filters_match_vip_of_port(const struct table *table, const struct receiver *receiver,
+                                      const struct problem *problem)
+{
+    FOR_VIPS(slot, vip, table) {
+        const struct learnt_port *port =
+            readiness_find_port(table, slot, problem->port.is_udp, problem->port.number);
+
+        if (port != NULL && has_bit(learnt_port_get_failing_nodes(port), problem->node) &&
+            notice_filter_matches_vip(table, receiver, slot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool filters_match(const struct table *table, const struct receiver *receiver,
                           const struct problem *problem)
 {
+    if (problem->port.number != 0) {
+        return filters_match_vip_of_port(table, receiver, problem);
+    }
     switch (problem->kind) {
     case ALERT_SUBJECT_VIP:
         return notice_filter_matches_vip(table, receiver, problem->subject);
@@ -234,7 +256,7 @@ static struct present_alert *add_alert_with_severity(struct collector *collector
         return NULL;
     }
     write_summary(&alert, rule, text);
-    if (problem->node != SLOT_NONE && problem->kind != ALERT_SUBJECT_VIP) {
+    if (problem->node != SLOT_NONE && (problem->kind != ALERT_SUBJECT_VIP || problem->port.number != 0)) {
         alert.observer_id = table->nodes[problem->node].id;
     }
     struct present_alert *item = &collector->list->items[collector->list->n];

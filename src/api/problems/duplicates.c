@@ -9,7 +9,7 @@ static bool are_texts_equal(const char *a, const char *b)
 
 static bool repeats_problem(const struct finding *later, const struct finding *earlier)
 {
-    if (later->cause == PROBLEM_UNIT_DOWN) {
+    if (later->cause == PROBLEM_UNIT_DOWN || later->is_on_holder) {
         return earlier->cause == PROBLEM_VIP_NOT_SERVING && are_texts_equal(later->vip, earlier->vip);
     }
     /* Both nodes try the same arbiter. */

@@ -31,6 +31,7 @@ static const struct
     [CATEGORY_CLOCK] = { "clock", "no node's clock is being slewed" },
     [CATEGORY_FOREIGN] = { "foreign", "no VIP has an address conflict" },
     [CATEGORY_CHECKS] = { "checks", "no health check is failing" },
+    [CATEGORY_READINESS] = { "readiness", NULL },
     [CATEGORY_DRAIN] = { "drain", NULL },
     [CATEGORY_MAINTENANCE] = { "maintenance", NULL },
     [CATEGORY_ROUTES] = { "routes", NULL },
@@ -161,6 +162,10 @@ void api_append_finding_rows(const struct api_call *call, const struct listed_fi
             call->arena, "check %s, ok %d, text %s, since_ms %jd?, node %s?, vip %s?", finding->check,
             finding->ok, listed->message, finding->since_ms, finding->node, finding->vip);
 
+        if (finding->port.number != 0) {
+            value_fill(call->arena, row, "protocol %s, port %u", finding->port.is_udp ? "udp" : "tcp",
+                       finding->port.number);
+        }
         value_fill(call->arena, row, "effect %s?, command %s?, advice %s?", finding->effect, finding->command,
                    finding->advice);
         value_put_string(call->arena, row, "cause", problem_cause_to_string(finding->cause));

@@ -23,6 +23,7 @@ enum finding_category
     CATEGORY_CLOCK,
     CATEGORY_FOREIGN,
     CATEGORY_CHECKS,
+    CATEGORY_READINESS,
     CATEGORY_DRAIN,
     CATEGORY_MAINTENANCE,
     CATEGORY_ROUTES,
@@ -51,6 +52,8 @@ struct finding
     bool ok;                  /* false for a problem */
     const char *node;         /* the name of the affected node */
     const char *vip;          /* the name of the affected VIP */
+    struct problem_port port; /* the affected port of that VIP */
+    bool is_on_holder;        /* The port fails on the node that owns the VIP. */
     int64_t since_ms;         /* Unix time at which the problem began */
     const char *effect;       /* the problem's consequence */
     const char *command;      /* a command line that the user can copy */

@@ -8,6 +8,13 @@
 #include "base/problem_cause.h"
 #include "table/notify/alert.h"
 
+/* The port of a VIP that a problem is about. */
+struct problem_port
+{
+    uint16_t number; /* 0 if it is about none */
+    bool is_udp;
+};
+
 struct problem
 {
     enum problem_cause cause;
@@ -18,6 +25,8 @@ struct problem
     bool in_family[2];  /* for a service, whether its IPv4 and its IPv6 backends have the problem */
     int64_t since_ms;   /* the Unix time at which it began, or 0 if that is not known */
     const char *detail; /* a sentence that describes it, or NULL if the other members do */
+
+    struct problem_port port; /* With one, the problem stands for all VIPs that fail this port on the node. */
 
     /* A fault is usually observed first, and confirmed when the table has it, or when its grace is over. */
     bool is_observed;  /* `status` lists it. */

@@ -28,6 +28,7 @@
 #include "api/request/object.h"
 #include "api/service/service_status.h"
 #include "api/status/detection.h"
+#include "api/status/port_findings.h"
 #include "api/status/redundancy.h"
 #include "api/status/role_findings.h"
 #include "api/vip/bgp.h"
@@ -481,6 +482,7 @@ static struct listed_finding *problems_of(const struct api_call *call, int asked
         api_add_routed_in_subnet_finding(call);
         find_foreign(call);
         find_checks(call);
+        api_add_port_findings(call);
         find_unheld(call);
         api_add_exclusivity_finding(call);
         api_add_unit_findings(call);
@@ -559,6 +561,7 @@ static struct problem convert_finding(const struct table *table, const struct li
         .node = finding->node != NULL ? table_node_by_name(table, finding->node) : SLOT_NONE,
         .since_ms = finding->since_ms,
         .detail = listed->message,
+        .port = finding->port,
         .is_observed = true,
         .is_confirmed = true,
     };
@@ -599,6 +602,9 @@ struct value *api_run_doctor(const struct api_call *call)
     bool healthy = problems == NULL;
 
     api_add_differing_program_notes(&looking);
+    if (api_has_quorum(call->view)) {
+        api_add_unknown_port_notes(&looking);
+    }
     api_append_finding_rows(call, problems, rows);
     api_append_finding_rows(call, api_take_findings(&looking, true), rows);
     struct value *result = value_row(call->arena, "healthy %d, node %s", healthy, asked);

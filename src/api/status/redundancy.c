@@ -189,6 +189,14 @@ void api_add_redundancy_finding(const struct api_call *call)
         return;
     }
     const struct risk risk = summarise_losses(call, &losses);
+    const char *first = call->table->nodes[losses.items[0].node].name;
+    if (risk.keeps_quorum && risk.vip == NULL && risk.service == NULL) {
+        add_note(call,
+                 api_format(call, "no other node is ready to take over from %s, because %s", first,
+                            api_describe_port_failure(call, &losses.items[0].unready)),
+                 api_format(call, "for details, run vipctl plan --fail %s", first));
+        return;
+    }
     if (risk.keeps_quorum && risk.vip == NULL) {
         add_note(call, describe_risk_to_service(call, &risk),
                  api_format(call, "for details, run vipctl service show %s", risk.service->name));
@@ -202,6 +210,5 @@ void api_add_redundancy_finding(const struct api_call *call)
         add_note(call, effect, get_advice_for_too_few_voters(call->table));
         return;
     }
-    const char *first = call->table->nodes[losses.items[0].node].name;
     add_note(call, effect, api_format(call, "for details, run vipctl plan --fail %s", first));
 }

@@ -165,7 +165,9 @@ static enum remedy_rank rank_remedy(const struct api_call *call, const struct li
         if (cause == PROBLEM_ROLE_BARRED) {
             return REMEDY_ENDS_BAR;
         }
-        return cause != PROBLEM_SERVED_WITHOUT_QUORUM ? REMEDY_REPAIRS_VIP : REMEDY_NONE;
+        /* A failing port takes a VIP down only as the problem that says so. */
+        bool is_harmless = cause == PROBLEM_SERVED_WITHOUT_QUORUM || cause == PROBLEM_PORT_FAILING;
+        return is_harmless ? REMEDY_NONE : REMEDY_REPAIRS_VIP;
     }
     if (!is_about_candidate(call, problem, vip)) {
         return REMEDY_NONE;
@@ -239,6 +241,31 @@ static void summarise_disturbance(const struct api_call *call, const struct list
     }
 }
 
+/* Names the first port that fails on a VIP's holder, and else the standbys that fail one. Returns whether a
+ * holder fails a port. */
+static bool summarise_ports(const struct api_call *call, const struct listed_finding *problems,
+                            struct summary *summary)
+{
+    uint64_t standbys = 0;
+
+    for (const struct listed_finding *problem = problems; problem != NULL; problem = problem->next) {
+        const struct finding *details = &problem->details;
+
+        if (details->is_on_holder) {
+            append_clause(call, summary,
+                          api_format(call, "port %u/%s of VIP %s fails on its holder %s",
+                                     details->port.number, details->port.is_udp ? "udp" : "tcp", details->vip,
+                                     details->node));
+            return true;
+        }
+        if (details->port.number != 0) {
+            standbys |= 1ull << find_node_of_problem(call, problem);
+        }
+    }
+    append_clause_about_nodes(call, summary, standbys, "not ready");
+    return false;
+}
+
 static struct summary summarise_with_quorum(const struct api_call *call,
                                             const struct listed_finding *problems,
                                             const struct vip_verdicts *verdicts)
@@ -272,7 +299,8 @@ static struct summary summarise_with_quorum(const struct api_call *call,
     if (disturbance != NULL) {
         summarise_disturbance(call, disturbance, &summary);
     }
-    if (verdicts->n_enabled > 0 && verdicts->served.n == verdicts->n_enabled) {
+    bool has_failing_clients = verdicts->down.n > 0 || summarise_ports(call, problems, &summary);
+    if (!has_failing_clients && verdicts->n_enabled > 0 && verdicts->served.n == verdicts->n_enabled) {
         append_clause(call, &summary, "every VIP is served");
     }
     return summary;

@@ -118,6 +118,17 @@ static void show_hooks(struct cli *cli, const struct vipd_value *row)
     }
 }
 
+static const char *format_readiness_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
+{
+    if (streq(key, "port")) {
+        return text_format(buf, TEXT_SIZE, "%ju/%s", get_uint(row, "port"), get_text(row, "protocol"));
+    }
+    if (streq(key, "state") && !has_text(row, key, "unknown")) {
+        *ret = has_text(row, key, "works") ? COLOUR_GOOD : COLOUR_BAD;
+    }
+    return NULL;
+}
+
 static void show(struct cli *cli, const struct vipd_value *row)
 {
     fields_show(cli, "name:name address:address state:state reachable:reached clients:clients not_serving:serving_why why:why owner:owner:- from:from interface:dev since:since_ms reason:reason", row, field);
@@ -128,6 +139,10 @@ static void show(struct cli *cli, const struct vipd_value *row)
     fields_show(cli, "kind:becoming_exclusive at_a_move:keeps_connections unit_state:unit_state failing:failing other_host:foreign", row, field);
     if (cli->format == FORMAT_WIDE) {
         fields_show(cli, "moved_at:moved", row, field);
+    }
+    if (vipd_count(vipd_get(row, "readiness")) > 0) {
+        say(cli, "\n");
+        table_show(cli, "PORT:port NODE:node STATE:state WHY:why", vipd_get(row, "readiness"), format_readiness_cell);
     }
     show_hooks(cli, row);
     say(cli, "\n");

@@ -117,6 +117,12 @@ static void explain_vip(struct cli *cli, const struct vipd_value *result)
     FOR_EACH (check, vipd_get(result, "checks")) {
         explain_check(cli, check);
     }
+    FOR_EACH (row, vipd_get(result, "readiness")) {
+        if (has_text(row, "state", "fails")) {
+            say(cli, "port %ju/%s %s on %s: %s\n", get_uint(row, "port"), get_text(row, "protocol"), COLOURED("fails", COLOUR_BAD),
+                get_text(row, "node"), get_text(row, "why"));
+        }
+    }
     FOR_EACH (error, vipd_get(result, "kernel_errors")) {
         say(cli, "the kernel of %s %s %s\n", get_text(error, "node"), COLOURED("refuses", COLOUR_BAD), get_text(error, "text"));
     }
@@ -230,6 +236,9 @@ static void show_plan(struct cli *cli, const struct vipd_value *result)
     }
     if (vipd_get(result, "awaits_role") != NULL) {
         say(cli, "down until another server is promoted: %s\n", JOIN(vipd_get(result, "awaits_role")));
+    }
+    FOR_EACH (failure, vipd_get(result, "unready")) {
+        say(cli, "%s: %s\n", COLOURED("no node is ready", COLOUR_BAD), get_text(failure, "text"));
     }
     const struct vipd_value *rows = vipd_get(result, "rows");
     if (vipd_count(rows) > 0) {

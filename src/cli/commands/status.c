@@ -218,6 +218,13 @@ static void print_effect_of_node_failure(struct cli *cli, const struct vipd_valu
             get_bool(status, "has_stateless") ? "exclusive " : "");
         return;
     }
+    if (n_unheld == 0 && vipd_get(loss, "service") == NULL) {
+        const struct vipd_value *unready = vipd_get(loss, "unready");
+
+        say(cli, "%s takes VIP %s over, and port %ju/%s gets no answer\n", get_text(unready, "node"),
+            get_text(unready, "vip"), get_uint(unready, "port"), get_text(unready, "protocol"));
+        return;
+    }
     if (n_unheld == 0) {
         const char *service = get_text(loss, "service");
         const char *standby = get_text_or(loss, "standby", NULL);

@@ -89,6 +89,29 @@ function createClientSection({ clients }) {
   ];
 }
 
+const READINESS_TONES = { works: "good", fails: "bad", unknown: "calm" };
+
+function createReadinessRow({ port, protocol, node, state, why }) {
+  return createElement(
+    "tr",
+    {},
+    createElement("th", { scope: "row" }, `${port}/${protocol}`),
+    [createDetailLink("node", node), createBadge(state, READINESS_TONES[state]), why].map((content) =>
+      createElement("td", {}, content),
+    ),
+  );
+}
+
+function createReadinessSection({ readiness }) {
+  if (!readiness?.length) {
+    return null;
+  }
+  return [
+    createElement("h3", {}, "Would clients be served on each node?"),
+    createTable(["Port", "Node", "State", "Why"], readiness.map(createReadinessRow)),
+  ];
+}
+
 function createVipFacts(vip, explanation) {
   const holder = getHolder(vip);
   const unpin = createCommandBox({ command: `vipctl vip set ${vip.name} --unpin` });
@@ -117,6 +140,7 @@ function createVipDetails(vip) {
   return [
     createProblemListFor("vip", vip.name),
     createVipFacts(vip, explanation),
+    createReadinessSection(vip),
     createClientSection(vip),
     createSection(
       getHolder(vip) ? "Why it is on this node" : "Which node could hold it",
@@ -146,12 +170,14 @@ function createPlanItems(plan) {
   const nowhere =
     plan.nowhere.length > 0 &&
     createReasonItem("bad", "", `No node could hold ${formatNameList(plan.nowhere, PLAN_ROWS_SHOWN_MAX)}`);
+  const unready = (plan.unready ?? []).map(({ text }) => createReasonItem("bad", "No node is ready: ", text));
   if (!plan.quorum) {
-    return [createReasonItem("bad", "", describeLossOfQuorum(model.status)), nowhere];
+    return [createReasonItem("bad", "", describeLossOfQuorum(model.status)), nowhere, unready];
   }
   return [
     createReasonItem("good", "", `${plan.voters_left} of ${plan.voters} voters would remain, which is a quorum`),
     nowhere,
+    unready,
     createPlannedMoves(plan),
     plan.services
       .slice(0, PLAN_ROWS_SHOWN_MAX)

@@ -107,7 +107,7 @@ function describeScopeOfRedundancy({ vips, problems }) {
 }
 
 /* Returns what the failure of one node would cost, in the words of `vipctl status`. */
-function describeLoss(status, { node, quorum, unheld, vips, service, standby }) {
+function describeLoss(status, { node, quorum, unheld, vips, service, standby, unready }) {
   if (!quorum && !status.all_stateless) {
     const lostVips = status.has_stateless ? "exclusive VIPs" : "VIPs";
     return status.pair
@@ -117,6 +117,10 @@ function describeLoss(status, { node, quorum, unheld, vips, service, standby }) 
   if (unheld > 0) {
     const more = unheld > vips.length ? ` and ${unheld - vips.length} more` : "";
     return `If ${node} fails, no node can hold ${vips.join(", ")}${more}.`;
+  }
+  if (!service) {
+    const port = `${unready.port}/${unready.protocol}`;
+    return `If ${node} fails, ${unready.node} takes VIP ${unready.vip} over, and port ${port} gets no answer.`;
   }
   if (standby) {
     return `If ${node} fails, ${standby} may take over, and all backends of service ${service} fail their check there.`;

@@ -30,6 +30,17 @@ tests:
       - {expr: 'ALERTS', eval_time: 30m, exp_samples: []}
       - {expr: 'ALERTS', eval_time: 90m, exp_samples: []}
 
+  - name: a standby fails a port of two VIPs
+    interval: 15s
+    input_series:
+      - {series: 'vipd_vip_port_ready{cluster="p", instance="a", vip="web", protocol="tcp", port="80"}', values: '1x20'}
+      - {series: 'vipd_vip_port_ready{cluster="p", instance="b", vip="web", protocol="tcp", port="80"}', values: '0x20'}
+      - {series: 'vipd_vip_port_ready{cluster="p", instance="b", vip="shop", protocol="tcp", port="80"}', values: '0x20'}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance, port, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 2m
+        exp_samples: [{labels: '{alertname="VipdPortFails", instance="b", port="80", severity="ticket"}', value: 1}]
+
   - name: a node dies for good, and what remains would not survive another one
     interval: 15s
     input_series:

@@ -17,6 +17,7 @@ OWN_RULES = [
     ("VipdNoMajority", {"vipd_quorum": 0}, "no-quorum not-acknowledged"),
     ("VipdNodeDown", {"vipd_quorum": 1, "vipd_node_up": 0}, "node-down node-stopped"),
     ("VipdCheckFails", {"vipd_check_up": 0}, "check-failing"),
+    ("VipdPortFails", {"vipd_vip_port_ready": 0}, "port-failing"),
     ("VipdRoleMissing", {"vipd_check_role_holders": 0}, "role-missing"),
     ("VipdRoleSplit", {"vipd_check_role_holders": 2}, "role-duplicated"),
     ("VipdRoleSplit", {"vipd_service_role_holders": 2}, "backend-role-duplicated"),

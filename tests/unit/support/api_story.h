@@ -15,6 +15,7 @@
 #include "api_bench.h"
 #include "base/buffer.h"
 #include "table/format.h"
+#include "table/vip/readiness.h"
 
 #define STORY_STEP_MS 1500
 #define STORY_TICK_MS 25
@@ -410,6 +411,39 @@ static inline void story_probe(struct story *story, int slot, const struct story
     fail_msg("no probe has the result %s", step->object);
 }
 
+static inline void story_report_port(struct story *story, int slot, struct port_update update)
+{
+    const struct table *table = story->cluster->table;
+    struct command command = {
+        .type = COMMAND_PORTS,
+        .ports = {.node = (int8_t)slot, .id = table->nodes[slot].id, .n_items = 1, .items = &update},
+    };
+
+    update.moved = table->vips[update.vip].moved;
+    story_commit(story, &command);
+}
+
+static inline void story_judge_port(struct story *story, int slot, const struct story_step *step)
+{
+    struct port_update update = {.vip = (uint16_t)story_find_web(story), .number = 80};
+
+    while (!streq(port_sign_to_name(update.sign), step->object)) {
+        update.sign++;
+        assert_true(update.sign < PORT_SIGNS_N);
+    }
+    story_report_port(story, slot, update);
+}
+
+static inline void story_refuse_clients(struct story *story, int slot, const struct story_step *step)
+{
+    story_report_port(story, slot,
+                      (struct port_update){.vip = (uint16_t)story_find_web(story),
+                                           .number = 80,
+                                           .sign = PORT_SIGN_NO_SOCKET,
+                                           .impact = streq(step->object, "all") ? PORT_IMPACT_OUTAGE
+                                                                                : PORT_IMPACT_CLIENTS_TRY});
+}
+
 /* The request names all nodes of the step, so its repetitions change nothing. */
 static inline void story_limit(struct story *story, int slot, const struct story_step *step)
 {
@@ -463,6 +497,8 @@ static const struct
     {"defend", story_defend},                       /* "defend c web": another host announces c's VIP. */
     {"defend_in_vain", story_defend_in_vain},       /* That host keeps announcing it. */
     {"probe", story_probe},                         /* "probe ab silent": that is their result for web. */
+    {"judge_port", story_judge_port},               /* "judge_port cb no-socket": their sign for port 80 of web. */
+    {"refuse_clients", story_refuse_clients},       /* "refuse_clients c all": or "some", if another port works. */
     {"limit", story_limit},                         /* "limit bc web": only these nodes may hold the VIP. */
     {"fail_maintenance", story_fail_maintenance},   /* The command of the node's maintenance fails. */
 };
