@@ -348,9 +348,6 @@ static void on_vip_claimed(void *ud, int vip, const uint8_t mac[MAC_SIZE])
 {
     struct modules *modules = ud;
 
-    if (modules->stored_table == NULL) { /* The prober has the live table, whose slots may differ. */
-        prober_record_vip_claim(modules->prober, vip, mac);
-    }
     presence_handle_vip_claim(modules->presence, modules->vip_context->table, vip, mac);
 }
 
@@ -358,7 +355,6 @@ static void on_neighbour_seen(void *ud, const struct addr *addr, const uint8_t m
 {
     struct modules *modules = ud;
 
-    prober_record_neighbour_mac(modules->prober, addr, mac);
     presence_handle_neighbour(modules->presence, addr);
 }
 
@@ -368,7 +364,7 @@ static void on_arp_nd_message(void *ud, const struct arp_nd *message, const char
     const struct table *table = modules_get_surveyed_table(modules);
 
     if (modules->vip_context->caught_up) {
-        prober_handle_message(modules->prober, message);
+        prober_handle_message(modules->prober, message, dev);
         presence_handle_message(modules->presence, message, dev);
         gateway_trial_handle_message(modules->gateway_trial, message, dev);
     }
@@ -723,9 +719,10 @@ void modules_create(struct modules *modules, const struct context *context, cons
     modules->own_report = own_report_new(vip_context);
     create_cluster_modules(modules);
     create_vip_modules(modules);
-    modules->prober = prober_new(context, modules->own_report, modules->fence, modules->conflict);
+    modules->prober =
+        prober_new(context, modules->probe_engine, modules->own_report, modules->fence, modules->conflict);
     modules->referrals = referrals_new(context, modules->conflict);
-    modules->member_survey = member_survey_new(context, modules->conflict);
+    modules->member_survey = member_survey_new(context, modules->probe_engine, modules->conflict);
     create_pair_modules(modules);
     create_service_modules(modules);
     create_control_modules(modules);

@@ -2,28 +2,34 @@
 
 #include "daemon/reach/isolation.h"
 
-#include "daemon/reach/self_check.h"
 #include "io/fence/ebpf/watched.h"
 #include "table/vip/stateless.h"
 
 constexpr unsigned PINGED_GATEWAYS_MAX = 4;
+constexpr unsigned REPLY_TIMEOUT_MS = 3000;
 constexpr unsigned IGNORED_TICKS_MIN = 3;
 
-static void send_echoes(struct isolation *isolation, const struct context *context,
-                        const struct reach_round *round, const struct report *report)
+static void on_result(const struct probe_request *request, enum probe_result result)
 {
+    if (result == PROBE_ANSWERED) {
+        gateway_watch_record_reply(request->ud);
+    }
+}
+
+static void send_echoes(struct isolation *isolation, const struct reach_round *round,
+                        const struct report *report)
+{
+    struct probe_request request = {.class = PROBE_CLASS_HOSTS,
+                                    .timeout_ms = REPLY_TIMEOUT_MS,
+                                    .on_result = on_result,
+                                    .ud = &isolation->gateways};
     unsigned n_gateways = 0;
 
-    if (isolation->token == 0) {
-        isolation->token = daemon_random();
-    }
-    const struct echo_tag tag = {.number = ECHO_TO_ROUTER, .token = isolation->token};
     FOR_FIRST(link, report->links, report->n_links) {
         for (int i = 0; i < link->n_hops && n_gateways < PINGED_GATEWAYS_MAX; i++) {
-            const struct echo_source source = {.ifindex = netlink_index(context->netlink, link->name)};
-
-            /* A request that the firewall rejects counts as unanswered. */
-            (void)reach_round_send_echo(round, &link->hops[i], &source, &tag);
+            request.to.addr = link->hops[i];
+            request.ifindex = netlink_index(round->context->netlink, link->name);
+            (void)probe_engine_send(round->engine, &request); /* A probe without room counts as lost. */
             n_gateways++;
         }
     }
@@ -85,16 +91,17 @@ static void watch_clients(struct isolation *isolation, struct fence *fence, bool
     }
 }
 
-void isolation_poll(struct isolation *isolation, const struct context *context, struct fence *fence,
-                    const struct reach_round *round, const struct report *report)
+void isolation_poll(struct isolation *isolation, const struct reach_round *round, struct fence *fence)
 {
+    const struct context *context = round->context;
+    const struct report *report = own_report_get(round->own_report);
     struct gateway_facts facts = {0};
 
     if (context->table->changed != isolation->table_changed) {
         survey_vips(isolation, context->table);
     }
     if (isolation->families != 0) {
-        facts = gather_facts(isolation, context, reach_round_get_own_node_slot(round), report);
+        facts = gather_facts(isolation, context, round->self, report);
     }
     bool is_in_doubt = isolation->families != 0 && !facts.has_quorum;
     if (fence != nullptr) {
@@ -103,8 +110,9 @@ void isolation_poll(struct isolation *isolation, const struct context *context, 
     facts.suspects_firewall =
         is_in_doubt && facts.is_holder && (fence == nullptr || isolation->n_ignored_ticks > 0);
     if (gateway_watch_step(&isolation->gateways, &facts)) {
-        send_echoes(isolation, context, round, report);
+        send_echoes(isolation, round, report);
     }
+    own_report_set_gateway_contact(round->own_report, gateway_watch_get_contact(&isolation->gateways));
     bool ignores_clients =
         isolation->n_ignored_ticks == IGNORED_TICKS_MIN && !gateway_watch_is_answered(&isolation->gateways);
     bool is_isolated = ignores_clients || gateway_watch_is_isolated(&isolation->gateways);
@@ -116,16 +124,4 @@ void isolation_poll(struct isolation *isolation, const struct context *context, 
         log_write(LOG_ISOLATED, "node=%s", context->name);
     }
     POST_EVENT(context, EV_ISOLATION, .is_isolated = is_isolated);
-}
-
-enum gateway_contact isolation_get_contact(const struct isolation *isolation)
-{
-    return gateway_watch_get_contact(&isolation->gateways);
-}
-
-void isolation_handle_reply(struct isolation *isolation, const struct echo_tag *tag)
-{
-    if (isolation->token != 0 && tag->token == isolation->token) {
-        gateway_watch_record_reply(&isolation->gateways);
-    }
 }

@@ -4,7 +4,6 @@
 /* Finds out whether this node is cut off from its clients, as by a firewall that drops everything
  * (docs/design/stateless.md). Its kernel still answers ARP, so no other node can see that. */
 
-#include "daemon/context.h"
 #include "daemon/reach/gateway_watch.h"
 #include "daemon/reach/round.h"
 #include "daemon/reach/uplinks.h"
@@ -16,22 +15,14 @@ struct isolation
     uint64_t table_changed;
     uint64_t owners;  /* the nodes that owned stateless VIPs at `table_changed` */
     uint8_t families; /* the address families of those VIPs */
-    uint64_t token;   /* of the echo requests; 0 before the first one */
     struct uplinks uplinks;
     struct gateway_watch gateways;
     uint8_t n_ignored_ticks; /* In so many ticks, the VIPs have received packets since they last sent one. */
     bool is_isolated;
 };
 
-/* Sends the echo requests that are due in this tick of the prober, and posts EV_ISOLATION if the result
- * changes. `fence` is NULL without the eBPF packet fence. `report` is this node's present one. */
-void isolation_poll(struct isolation *isolation, const struct context *context, struct fence *fence,
-                    const struct reach_round *round, const struct report *report);
-
-/* Returns what the other nodes and the leader should know about this node's gateways. */
-enum gateway_contact isolation_get_contact(const struct isolation *isolation);
-
-/* Handles an echo reply from a router, which may answer another module's request. */
-void isolation_handle_reply(struct isolation *isolation, const struct echo_tag *tag);
+/* Sends the echo requests that are due in this tick, updates this node's report, and posts EV_ISOLATION if
+ * the result changes. `fence` is NULL without the eBPF packet fence. */
+void isolation_poll(struct isolation *isolation, const struct reach_round *round, struct fence *fence);
 
 #endif

@@ -1,41 +1,66 @@
+/* Asks nodes, gateways and other hosts in turn until one replies. See link_check.h. */
+
 #include "daemon/reach/link_check.h"
 
 #include <stdlib.h>
 
-#include "table/arp_limit.h"
+#include "daemon/vip/member_mac.h"
+#include "daemon/vip/probe_source.h"
 
-#define PROBE_NODES_AFTER_TICKS                                                                              \
-    7 /* Other nodes are probed on an interface that has had no reply for this long. */
+constexpr uint32_t RETRY_TICKS = 3;
+/* A first request follows a reply after RETRY_TICKS for each checked interface, within these bounds. */
+constexpr uint32_t REST_MIN_TICKS = 8;
+constexpr uint32_t REST_MAX_TICKS = 50;
+constexpr uint32_t REPLY_VALID_TICKS = REST_MAX_TICKS + 10;
+constexpr unsigned MISSES_FOR_ALONE = 7;
+constexpr uint32_t REPLY_KEPT_TICKS = 50; /* A reply outlasts the subnet's last VIP by this time. */
+constexpr unsigned KNOWN_HOSTS_MAX = 3;
 
-#define REPLY_KEPT_TICKS 50   /* A reply stays valid for this long after the subnet's last VIP is deleted. */
-#define TIGHT_SOLICIT_TICKS 3 /* With arp_limit_is_tight(), solicitations are this far apart. */
+enum candidate
+{
+    CANDIDATE_NODE,
+    CANDIDATE_GATEWAY,
+    CANDIDATE_HOST,
+    N_CANDIDATES,
+};
+
+/* What the requests have shown since the interface has come up. */
+struct link_replies
+{
+    uint32_t reply_tick;
+    uint32_t request_tick;
+    unsigned n_requests; /* since the last reply */
+    unsigned n_turns;    /* So many candidates have had their turn since then. */
+    struct addr asked;
+    struct addr live_node; /* the node that has replied last, until it misses an echo request */
+};
 
 struct link_state
 {
-    int16_t vip; /* a VIP in the interface's subnet, or SLOT_NONE */
-    /* At the last check, the interface was up and it was unknown whether hosts reply on it. */
-    bool is_undecided;
-    uint32_t since_tick;  /* Only replies after this tick count. */
-    struct addr last_vip; /* the address of `vip` when the interface last had one */
-    uint32_t reply_kept_until_tick;
-    uint32_t first_vip_tick;
-    uint32_t next_solicit_tick;
+    unsigned ifindex;
+    bool has_vip;
+    bool is_undecided; /* In the last tick, the interface was up, and the report had no result for it. */
+    struct addr vip;   /* the last VIP that the interface has had in its subnet */
+    uint32_t vip_tick;
+    struct link_replies replies;
+    unsigned n_asked[N_CANDIDATES];
+    unsigned n_hosts;
+    struct addr hosts[KNOWN_HOSTS_MAX]; /* the last ones outside the cluster that ARP or ND has shown */
 };
 
 struct link_check
 {
-    const struct context *context;
-    struct link_check_deps deps;
-    bool has_report_changed; /* The health report has changed in this tick. */
+    const struct reach_round *round;
+    uint64_t table_changed;
+    uint32_t rest_ticks;
     struct link_state links[LINK_NAMES_MAX];
 };
 
-struct link_check *link_check_new(const struct context *context, const struct link_check_deps *deps)
+struct link_check *link_check_new(const struct reach_round *round)
 {
     struct link_check *check = daemon_alloc(sizeof *check);
 
-    check->context = context;
-    check->deps = *deps;
+    check->round = round;
     return check;
 }
 
@@ -44,190 +69,260 @@ void link_check_free(struct link_check *check)
     free(check);
 }
 
-void link_check_select_vip_per_link(struct link_check *check)
-{
-    const struct table *table = check->context->table;
-    int self = reach_round_get_own_node_slot(check->deps.round);
+/* ---------------------------------------------------------------- Replies */
 
-    FOR_FIRST(state, check->links, table->nodes[self].n_links) {
-        state->vip = SLOT_NONE;
-    }
-    for (int vip = 0; vip < table->vips_end; vip++) {
-        if (!vip_is_there(&table->vips[vip])) {
-            continue;
+void link_check_record_reply(struct link_check *check, int link)
+{
+    struct link_replies *replies = &check->links[link].replies;
+
+    replies->reply_tick = check->round->tick;
+    replies->n_requests = 0;
+    replies->n_turns = 0;
+}
+
+bool link_check_has_reply_since(const struct link_check *check, int link, uint32_t tick)
+{
+    uint32_t reply_tick = check->links[link].replies.reply_tick;
+
+    return reply_tick >= tick && reach_is_recent(check->round, reply_tick, REPLY_VALID_TICKS);
+}
+
+/* The last request may still be answered. */
+bool link_check_is_alone(const struct link_check *check, int link)
+{
+    return check->links[link].replies.n_requests > MISSES_FOR_ALONE;
+}
+
+static void on_result(const struct probe_request *request, enum probe_result result)
+{
+    struct link_check *check = request->ud;
+    struct link_state *state = &check->links[request->tag];
+
+    if (probe_is_answer(result) && addr_equal(&request->to.addr, &state->replies.asked)) {
+        link_check_record_reply(check, (int)request->tag);
+        if (request->to.port != 0) {
+            state->replies.live_node = request->to.addr;
         }
-        int link = reach_find_probe_interface(table, self, &table->vips[vip].address.addr);
-        if (link != SLOT_NONE) {
-            check->links[link].vip = (int16_t)vip;
+    }
+}
+
+static void remember_host(struct link_state *state, const struct addr *host)
+{
+    FOR_ALL(known, state->hosts) {
+        if (addr_equal(known, host)) {
+            return;
         }
     }
+    state->hosts[state->n_hosts++ % KNOWN_HOSTS_MAX] = *host;
 }
 
-static bool has_node_replied(const struct link_check *check, int link, uint32_t max_age_ticks)
+void link_check_handle_message(struct link_check *check, const struct arp_nd *message, const char *dev)
 {
-    int self = reach_round_get_own_node_slot(check->deps.round);
+    const struct context *context = check->round->context;
+    const struct node *self = reach_get_own_node(check->round);
+    const struct link *link = link_named(self->links, self->n_links, dev);
+    struct addr claimed;
 
-    return reach_neighbours_any_node_replied(check->deps.neighbours, link, self, max_age_ticks);
-}
-
-static const char *format_hosts_reply_state(bool is_answered, bool is_alone)
-{
-    if (is_answered) {
-        return "yes";
-    }
-    return is_alone ? "no" : "unknown";
-}
-
-static void report_link_state(struct link_check *check, const char *dev, bool is_answered, bool is_alone)
-{
-    if (own_report_set_link_reply_state(check->deps.own_report, dev, is_answered, is_alone)) {
-        check->has_report_changed = true;
-        log_write(LOG_PROBE_LINK, "dev=%s hosts_reply=%s", dev,
-                  format_hosts_reply_state(is_answered, is_alone));
-    }
-}
-
-/* Returns whether any node or other host has replied on the interface since it came up. */
-static enum host_presence find_host_presence_on_link(const struct link_check *check, int link)
-{
-    uint32_t age_ticks = reach_round_get_current_tick(check->deps.round) - check->links[link].since_tick;
-
-    if (age_ticks > 1 && has_node_replied(check, link, MIN(age_ticks - 1, OWN_PROOF_TICKS))) {
-        return HOST_PRESENT;
-    }
-    return reach_neighbours_find_any_host(check->deps.neighbours, link, (uint64_t)age_ticks * REACH_TICK_MS);
-}
-
-/*
- * Sends an ARP request or neighbour solicitation to the next node in the VIP's subnet. The kernel repeats
- * its own only once a second, so sending one in each tick notices sooner that the interface works again.
- */
-static void solicit_next_node(struct link_check *check, const struct link *link, const struct addr *vip)
-{
-    struct addr target;
-    struct addr source = {0};
-
-    if (reach_probes_pick_node_address(check->deps.probes, vip, &target)) {
-        (void)link_address_beside(link, vip,
-                                  &source); /* Without an own address the source stays unspecified. */
-        conflict_solicit(check->deps.conflict, link->name, &target, &source);
-    }
-}
-
-/* Returns whether an interface without a VIP keeps its reply, so that a VIP that replaces a deleted one need
- * not wait for another. It does not if another interface has taken over the subnet's probes, because its
- * reply would then count for that one. */
-static bool keeps_reply(const struct link_check *check, int link)
-{
-    const struct link_state *state = &check->links[link];
-    int self = reach_round_get_own_node_slot(check->deps.round);
-
-    return reach_round_get_current_tick(check->deps.round) < state->reply_kept_until_tick &&
-           reach_find_probe_interface(check->context->table, self, &state->last_vip) == link;
-}
-
-/* Sends the echo requests and the solicitation that are due on an interface in the subnet of `vip`. */
-static void probe_nodes(struct link_check *check, int link, const struct addr *vip, bool is_answered)
-{
-    struct link_state *state = &check->links[link];
-    uint32_t tick = reach_round_get_current_tick(check->deps.round);
-    bool is_tight = arp_limit_is_tight(arp_limit_count_vips(check->context->table));
-    bool has_come_up = tick == state->since_tick;
-    bool is_due = link >= EAGER_LINKS_MAX || tick % PROBE_TIMEOUT_TICKS == 0;
-    /* Echo requests make the kernels of all nodes resolve each other, and one solicitation is usually enough.
-     */
-    bool awaits_solicitation =
-        is_tight && tick <= MAX(state->since_tick, state->first_vip_tick) + PROBE_TIMEOUT_TICKS;
-
-    if (!awaits_solicitation &&
-        (has_come_up || (is_due && !has_node_replied(check, link, PROBE_NODES_AFTER_TICKS)))) {
-        reach_probes_send_to_nodes(check->deps.probes, link, vip);
-    }
-    /* A reply in the tick in which the interface has come up does not count. */
-    if (is_answered || (is_tight && (has_come_up || tick < state->next_solicit_tick))) {
+    if (link == nullptr || !arp_nd_claim(message, &claimed)) {
         return;
     }
-    state->next_solicit_tick = tick + TIGHT_SOLICIT_TICKS;
-    solicit_next_node(check, &reach_round_get_own_node(check->deps.round)->links[link], vip);
+    struct link_state *state = &check->links[link - self->links];
+    bool is_node = member_mac_is_of_any_node(context->table, message->mac);
+    bool is_asked = addr_equal(&claimed, &state->replies.asked);
+    if (!is_node && table_vip_by_addr(context->table, &claimed) == SLOT_NONE) {
+        remember_host(state, &claimed);
+    }
+    if (is_node && is_asked) {
+        state->replies.live_node = claimed;
+    }
+    /* The reply to a solicitation without a sender looks like an announcement. */
+    if (arp_nd_is_reply(message) || (is_asked && message->kind == ARP_ND_ADVERTISEMENT)) {
+        link_check_record_reply(check, (int)(link - self->links));
+    }
 }
 
-/*
- * Updates whether hosts reply on one interface, and probes other nodes there if that is due. Returns whether
- * no other node has replied there recently.
- */
-static bool check_replies_on_link(struct link_check *check, int link)
-{
-    const struct link *in_table = &reach_round_get_own_node(check->deps.round)->links[link];
-    const struct link *reported = own_report_find_link(check->deps.own_report, in_table->name);
-    struct link_state *state = &check->links[link];
-    uint32_t tick = reach_round_get_current_tick(check->deps.round);
+/* ---------------------------------------------------------------- Requests */
 
-    unsigned ifindex = netlink_index(check->context->netlink, in_table->name);
-    if (reach_neighbours_update_ifindex(check->deps.neighbours, link, ifindex)) {
-        *state = (struct link_state){.vip = state->vip};
+/* Finds the next node with an address in the subnet. Each node begins with its successor. */
+static struct addr pick_node(const struct reach_round *round, struct link_state *state)
+{
+    struct addr addr = {};
+
+    for (int i = 0; i < NODES_MAX && addr.family == 0; i++) {
+        int slot = (int)(((unsigned)round->self + state->n_asked[CANDIDATE_NODE]++) % NODES_MAX);
+        const struct node *node = &round->context->table->nodes[slot];
+
+        if (slot != round->self && node->used) {
+            (void)node_address_beside(node, &state->vip, &addr); /* Without one, the family stays 0. */
+        }
     }
+    return addr;
+}
+
+/* Returns the next address of that kind, which has the family 0 if there is none. */
+static struct addr pick_candidate(const struct reach_round *round, struct link_state *state,
+                                  const struct link *link, enum candidate kind)
+{
+    if (kind == CANDIDATE_NODE) {
+        return pick_node(round, state);
+    }
+    const struct addr *list = kind == CANDIDATE_GATEWAY ? link->hops : state->hosts;
+    unsigned n = kind == CANDIDATE_GATEWAY ? link->n_hops : MIN(state->n_hosts, KNOWN_HOSTS_MAX);
+    return n > 0 ? list[state->n_asked[kind]++ % n] : (struct addr){};
+}
+
+/* Only the request for a node has a port, also if it is an echo request. */
+static void send_probe(struct link_check *check, int position, enum probe_kind kind, bool is_node)
+{
+    const struct link_state *state = &check->links[position];
+    const struct probe_request request = {
+        .kind = kind,
+        .class = PROBE_CLASS_HOSTS,
+        .to = {.addr = state->replies.asked, .port = is_node ? reach_get_own_node(check->round)->at.port : 0},
+        .ifindex = state->ifindex,
+        .timeout_ms = REACH_TIMEOUT_MS,
+        .on_result = on_result,
+        .ud = check,
+        .tag = (uint64_t)position,
+    };
+
+    (void)probe_engine_send(check->round->engine, &request); /* A probe without room counts as lost. */
+}
+
+static void send_request(struct link_check *check, int position, const struct link *link)
+{
+    const struct reach_round *round = check->round;
+    struct link_state *state = &check->links[position];
+    struct link_replies *replies = &state->replies;
+    enum candidate kind = CANDIDATE_NODE;
+
+    replies->request_tick = round->tick;
+    replies->n_requests++;
+    replies->asked = replies->live_node;
+    replies->live_node = (struct addr){};
+    if (replies->asked.family != 0) {
+        send_probe(check, position, PROBE_ECHO, true); /* At rest, the check causes no ARP. */
+        return;
+    }
+    for (int i = 0; i < N_CANDIDATES && replies->asked.family == 0; i++) {
+        kind = replies->n_turns++ % N_CANDIDATES;
+        replies->asked = pick_candidate(round, state, link, kind);
+    }
+    if (replies->asked.family == 0) {
+        return;
+    }
+    if (!reach_has_arp(round, link)) {
+        send_probe(check, position, PROBE_ECHO, kind == CANDIDATE_NODE);
+        if (kind == CANDIDATE_NODE) {
+            send_probe(check, position, PROBE_SYN, true);
+        }
+        return;
+    }
+    const struct addr source = probe_source_choose(round->context, link, &replies->asked);
+    conflict_solicit(round->conflict, link->name, &replies->asked, &source);
+}
+
+static bool is_request_due(const struct link_check *check, int position)
+{
+    const struct link_replies *replies = &check->links[position].replies;
+    bool is_in_doubt = replies->n_requests > 0 && !link_check_is_alone(check, position);
+
+    return !reach_is_recent(check->round, MAX(replies->request_tick, replies->reply_tick),
+                            (is_in_doubt ? RETRY_TICKS : check->rest_ticks) - 1);
+}
+
+/* ---------------------------------------------------------------- The report */
+
+static void find_subnets_with_vips(struct link_check *check)
+{
+    const struct table *table = check->round->context->table;
+    uint32_t n_checked = 0;
+
+    check->table_changed = table->changed;
+    FOR_FIRST(state, check->links, reach_get_own_node(check->round)->n_links) {
+        state->has_vip = false;
+    }
+    FOR_USED_VIPS(slot, vip, table) {
+        int position = reach_find_probe_interface(table, check->round->self, &vip->address.addr);
+
+        if (vip_is_there(vip) && position != SLOT_NONE) {
+            n_checked += !check->links[position].has_vip;
+            check->links[position].has_vip = true;
+            check->links[position].vip = vip->address.addr;
+        }
+    }
+    check->rest_ticks = MIN(MAX(n_checked * RETRY_TICKS, REST_MIN_TICKS), REST_MAX_TICKS);
+}
+
+/* Returns whether the report has changed. */
+static bool report_link(const struct link_check *check, const char *dev, bool is_answered, bool is_alone)
+{
+    if (!own_report_set_link_reply_state(check->round->own_report, dev, is_answered, is_alone)) {
+        return false;
+    }
+    const char *otherwise = is_alone ? "no" : "unknown";
+    log_write(LOG_PROBE_LINK, "dev=%s hosts_reply=%s", dev, is_answered ? "yes" : otherwise);
+    return true;
+}
+
+/* Returns whether the report has changed. */
+static bool check_link(struct link_check *check, int position, bool has_quorum)
+{
+    const struct reach_round *round = check->round;
+    const char *dev = reach_get_own_node(round)->links[position].name;
     /* The node's own report is used because the table learns only later that an interface is down. */
-    bool is_up = reported && reported->up;
-    bool is_undecided = is_up && !reported->answered && reported->alone_ms == 0;
-    bool has_come_up = is_undecided && !state->is_undecided;
-    state->is_undecided = is_undecided;
-    if (has_come_up) {
-        state->since_tick = tick;
+    const struct link *link = own_report_find_link(round->own_report, dev);
+    unsigned ifindex = netlink_index(round->context->netlink, dev);
+    struct link_state *state = &check->links[position];
+    bool is_up = link != nullptr && link->up;
+    bool is_undecided = is_up && !link->answered && link->alone_ms == 0;
+
+    if (state->ifindex != ifindex) {
+        *state = (struct link_state){.ifindex = ifindex, .has_vip = state->has_vip, .vip = state->vip};
     }
+    if (!is_up || (is_undecided && (!state->is_undecided || !state->has_vip))) {
+        state->replies = (struct link_replies){};
+    }
+    state->is_undecided = is_undecided;
     if (!is_up) {
         return false;
     }
-    if (state->vip == SLOT_NONE) {
-        report_link_state(check, in_table->name, reported->answered && keeps_reply(check, link), false);
-        return false;
+    if (!state->has_vip) {
+        /* A reply must not count for another interface that has taken over the subnet's probes. */
+        bool keeps_reply =
+            reach_is_recent(round, state->vip_tick, REPLY_KEPT_TICKS) &&
+            reach_find_probe_interface(round->context->table, round->self, &state->vip) == position;
+        return report_link(check, dev, link->answered && keeps_reply, false);
     }
-    const struct addr *vip = context_vip_addr(check->context, state->vip);
-    if (tick >= state->reply_kept_until_tick) {
-        /* The nodes' kernels are about to resolve each other's addresses. */
-        arp_budget_expect_kernel(check->context->arp_budget, uv_now(check->context->loop));
-        state->first_vip_tick = tick;
+    state->vip_tick = round->tick;
+    if (has_quorum && is_request_due(check, position)) {
+        send_request(check, position, link);
     }
-    state->last_vip = *vip;
-    state->reply_kept_until_tick = tick + REPLY_KEPT_TICKS;
-
-    enum host_presence presence = find_host_presence_on_link(check, link);
-    if (presence != HOST_UNKNOWN) {
-        report_link_state(check, in_table->name, presence == HOST_PRESENT, presence == HOST_ABSENT);
-    }
-    probe_nodes(check, link, vip, reported->answered);
-    /* While new VIPs use up the ARP budget, the nodes get the time to reply before other hosts are asked. */
-    if (reach_round_must_spare_owners(check->deps.round) &&
-        tick <= state->first_vip_tick + PROBE_TIMEOUT_TICKS) {
-        return false;
-    }
-    return !has_node_replied(check, link, OWN_PROOF_TICKS / 2);
+    bool is_alone = link_check_is_alone(check, position);
+    return (is_alone || state->replies.reply_tick != 0) && report_link(check, dev, !is_alone, is_alone);
 }
 
-const struct addr *link_check_test_due_links(struct link_check *check)
+void link_check_poll(struct link_check *check)
 {
-    const struct node *self = reach_round_get_own_node(check->deps.round);
-    uint32_t tick = reach_round_get_current_tick(check->deps.round);
-    int16_t vips_on_silent_links[LINK_NAMES_MAX];
-    unsigned n_silent = 0;
+    /* Each further interface is visited in every fifth tick, so that hundreds do not stall the event loop. */
+    constexpr unsigned EAGER_LINKS_MAX = 16;
+    const struct reach_round *round = check->round;
+    const struct node *self = reach_get_own_node(round);
+    bool has_quorum = core_has_quorum(round->context->core, daemon_now());
+    bool has_changed = false;
 
     if (self->witness) {
-        return NULL;
+        return;
     }
-    check->has_report_changed = false;
-    for (int link = 0; link < self->n_links; link++) {
-        if (link >= EAGER_LINKS_MAX && (tick + (unsigned)link) % PROBE_TIMEOUT_TICKS != 0) {
-            continue;
+    if (check->table_changed != round->context->table->changed) {
+        find_subnets_with_vips(check);
+    }
+    for (unsigned position = 0; position < self->n_links; position++) {
+        if (position < EAGER_LINKS_MAX || (round->tick + position) % REACH_RETRY_TICKS == 0) {
+            has_changed |= check_link(check, (int)position, has_quorum);
         }
-        if (check_replies_on_link(check, link)) {
-            vips_on_silent_links[n_silent++] = check->links[link].vip;
-        }
     }
-    if (check->has_report_changed) {
-        own_report_post_to_core(check->deps.own_report);
+    if (has_changed) {
+        own_report_post_to_core(round->own_report);
     }
-    if (n_silent == 0) {
-        return NULL;
-    }
-    /* If several subnets have no replies, successive calls return them in turn. */
-    return context_vip_addr(check->context, vips_on_silent_links[tick / PROBE_TIMEOUT_TICKS % n_silent]);
 }

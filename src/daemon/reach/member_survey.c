@@ -6,8 +6,6 @@
 #include <stdlib.h>
 
 #include "daemon/vip/member_mac.h"
-#include "io/check/check.h"
-#include "io/net/syn_probe.h"
 
 /* Switches limit ARP. So a tick has at most two requests for VIPs, and every other tick one for a host. */
 #define TICK_MS 250u
@@ -27,14 +25,14 @@ struct inquiry
     struct addr addr; /* Its family is 0 if there is nothing to ask for. */
     uint64_t due_ms;
     unsigned n_requests_left; /* until the last evidence expires; 0 if there is none */
-    struct check_run *ping;
+    bool is_pinging;
     bool has_ping_passed; /* The last ping has had a reply. */
-    int syn_fd;           /* the socket of the SYN that accompanies the ping, or negative */
 };
 
 struct member_survey
 {
     const struct context *context;
+    struct probe_engine *engine;
     struct conflict_detector *conflict;
     bool wants_vips;
     uint64_t hosts_due_ms;   /* when the requests for hosts begin, or 0 while this node has a quorum */
@@ -44,35 +42,28 @@ struct member_survey
     struct inquiry members[NODES_MAX][N_MEMBER_QUESTIONS];
 };
 
-struct member_survey *member_survey_new(const struct context *context, struct conflict_detector *conflict)
+struct member_survey *member_survey_new(const struct context *context, struct probe_engine *engine,
+                                        struct conflict_detector *conflict)
 {
     struct member_survey *survey = daemon_alloc(sizeof *survey);
 
     survey->context = context;
     survey->conflict = conflict;
-    for (int node = 0; node < NODES_MAX; node++) {
-        FOR_ALL(inquiry, survey->members[node]) {
-            inquiry->syn_fd = -1;
-        }
-    }
+    survey->engine = engine;
     return survey;
 }
 
-static void end_inquiry(struct inquiry *inquiry)
+static void end_inquiry(const struct member_survey *survey, struct inquiry *inquiry)
 {
-    check_abandon(&inquiry->ping);
-    fd_close(&inquiry->syn_fd);
-    *inquiry = (struct inquiry){.syn_fd = -1};
+    if (inquiry->addr.family != 0) {
+        probe_engine_cancel(survey->engine, inquiry, 0);
+    }
+    *inquiry = (struct inquiry){};
 }
 
 void member_survey_close(struct member_survey *survey)
 {
     survey->wants_vips = false;
-    for (int node = 0; node < NODES_MAX; node++) {
-        FOR_ALL(inquiry, survey->members[node]) {
-            end_inquiry(inquiry);
-        }
-    }
 }
 
 void member_survey_free(struct member_survey *survey)
@@ -110,7 +101,7 @@ static void choose_hosts(struct member_survey *survey, const struct table *table
         if (is_wanted && has_bit(table->voters, node) && table->nodes[node].id != survey->context->self) {
             inquiry->addr = table->nodes[node].at.addr;
         } else if (inquiry->addr.family != 0) {
-            end_inquiry(inquiry);
+            end_inquiry(survey, inquiry);
         }
     }
 }
@@ -143,7 +134,7 @@ static void choose_vips(struct member_survey *survey, const struct table *table,
         if (samples[node] != NULL) {
             inquiry->addr = *samples[node];
         } else {
-            end_inquiry(inquiry);
+            end_inquiry(survey, inquiry);
             inquiry->n_requests_left = is_held_elsewhere[node] ? VIP_EVIDENCE_REQUESTS : 0;
         }
     }
@@ -247,39 +238,41 @@ void member_survey_poll(struct member_survey *survey, const struct table *table)
 
 /* ---------------------------------------------------------------- The replies */
 
-static void on_ping_result(void *ud, const struct check_result *result)
+static void on_probe_result(const struct probe_request *request, enum probe_result result)
 {
-    struct inquiry *inquiry = ud;
+    struct inquiry *inquiry = request->ud;
 
-    inquiry->has_ping_passed = result->outcome == CHECK_PASSED;
-    /* A node that cannot send pings has only the member's reply to go by. */
-    if (inquiry->has_ping_passed || result->outcome == CHECK_NOT_RUN ||
-        syn_probe_is_answered(inquiry->syn_fd, &inquiry->addr)) {
+    if (request->kind == PROBE_ECHO) {
+        inquiry->is_pinging = false;
+        inquiry->has_ping_passed = result == PROBE_ANSWERED;
+    }
+    if (probe_is_answer(result)) {
         inquiry->n_requests_left = VIP_EVIDENCE_REQUESTS;
     }
-    fd_close(&inquiry->syn_fd);
 }
 
 /* A kernel replies to ARP behind a firewall, and a virtual switch replies for a host that is off. So the VIP
  * must also answer a ping or, where pings are blocked, a SYN to the cluster's port. */
 static void start_ping(const struct member_survey *survey, const struct table *table, struct inquiry *inquiry)
 {
-    static const struct check_spec SPEC = {.kind = CHECK_PING, .timeout_ms = PING_TIMEOUT_MS};
-    static const struct check_ops OPS = {.on_result = on_ping_result};
     const struct context *context = survey->context;
     const struct link *link = find_own_link(survey, table, &inquiry->addr);
 
-    if (link == NULL || inquiry->ping != NULL || inquiry->n_requests_left == VIP_EVIDENCE_REQUESTS) {
+    if (link == NULL || inquiry->is_pinging || inquiry->n_requests_left == VIP_EVIDENCE_REQUESTS) {
         return;
     }
-    const struct endpoint port = {.addr = inquiry->addr,
-                                  .port = table->nodes[table_node_by_id(table, context->self)].at.port};
-    const struct check_job job = {.spec = &SPEC, .backend = port};
-    if (check_start(&inquiry->ping, context->loop, &job, &OPS, inquiry) < 0) {
-        return; /* The next reply tries again. */
-    }
+    struct probe_request request = {
+        .class = PROBE_CLASS_HOSTS,
+        .to = {.addr = inquiry->addr, .port = table->nodes[table_node_by_id(table, context->self)].at.port},
+        .ifindex = netlink_index(context->netlink, link->name),
+        .timeout_ms = PING_TIMEOUT_MS,
+        .on_result = on_probe_result,
+        .ud = inquiry,
+    };
+    inquiry->is_pinging = probe_engine_send(survey->engine, &request);
     if (!inquiry->has_ping_passed) {
-        inquiry->syn_fd = syn_probe_start(&port, netlink_index(context->netlink, link->name));
+        request.kind = PROBE_SYN;
+        (void)probe_engine_send(survey->engine, &request); /* The next reply tries again. */
     }
 }
 

@@ -4,7 +4,7 @@
 /* Finds out on the link what the other members do while this node has no quorum. Only advice and
  * notifications depend on that (docs/design/notifications.md#the-survey-of-the-members). */
 
-#include "daemon/context.h"
+#include "daemon/reach/probe_engine.h"
 #include "daemon/vip/conflict.h"
 
 /* What the survey finds out about each member. */
@@ -20,10 +20,11 @@ enum member_question
 
 struct member_survey;
 
-struct member_survey *member_survey_new(const struct context *context, struct conflict_detector *conflict);
+struct member_survey *member_survey_new(const struct context *context, struct probe_engine *engine,
+                                        struct conflict_detector *conflict);
 void member_survey_free(struct member_survey *survey);
 
-/* Abandons the running pings. */
+/* Ends the requests for VIPs. */
 void member_survey_close(struct member_survey *survey);
 
 /* Begins or ends the requests for VIPs. Those for the hosts begin by themselves. */

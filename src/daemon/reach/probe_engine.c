@@ -8,6 +8,7 @@
 
 #include "daemon/timer.h"
 #include "io/net/echo.h"
+#include "io/net/neighbours.h"
 
 constexpr unsigned FLIGHTS_MAX = 2048;
 constexpr unsigned EVENTS_PER_TURN = 64;
@@ -106,7 +107,7 @@ static void finish_flight(struct probe_engine *engine, struct flight *flight, en
 
     remove_flight(engine, flight);
     log_probe(&request, EVENTS[result]);
-    if (!context_is_closed(engine->context)) {
+    if (request.on_result != nullptr && !context_is_closed(engine->context)) {
         request.on_result(&request, result);
     }
 }
@@ -119,6 +120,7 @@ static void on_echo(void *ud, const struct addr *from, const struct echo_tag *ta
         return;
     }
     if (outcome == ECHO_REPLIED && addr_equal(from, &flight->request.to.addr)) {
+        neighbours_confirm(flight->request.via.family != 0 ? &flight->request.via : from);
         finish_flight(ud, flight, PROBE_ANSWERED);
     } else if (outcome == ECHO_REPLIED_LOCALLY) {
         flight->result = PROBE_NOT_SENT;

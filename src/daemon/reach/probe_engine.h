@@ -21,7 +21,9 @@ enum probe_class
     PROBE_CLASS_ROUTINE, /* VIPs that reply */
     PROBE_CLASS_SUSPECT, /* VIPs that have moved or are silent */
     PROBE_CLASS_ROUTERS, /* routed VIPs, whose routers limit their replies */
-    PROBE_CLASS_HOSTS, /* nodes and gateways, on which a failover may wait; they do not grow with the VIPs */
+    /* Probes of nodes, gateways and holders, on which a failover may wait, and those that accompany a probe
+     * of another class. */
+    PROBE_CLASS_HOSTS,
 };
 
 struct probe_request;
@@ -37,7 +39,7 @@ struct probe_request
     struct endpoint to; /* An echo request has no port. */
     unsigned ifindex;   /* If it is 0, the routes choose the interface. */
     unsigned timeout_ms;
-    probe_result_fn *on_result;
+    probe_result_fn *on_result; /* It may be nullptr. */
     void *ud;
     uint64_t tag; /* It tells the probes of one `ud` apart. */
 

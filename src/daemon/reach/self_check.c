@@ -1,9 +1,13 @@
+/* Checks the VIPs that this node owns. See self_check.h. */
+
 #include "daemon/reach/self_check.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "daemon/vip/host.h"
+#include "io/net/echo.h"
 #include "io/net/neighbours.h"
 #include "io/net/route.h"
 #include "table/bgp.h"
@@ -19,18 +23,14 @@
 /* The end of a fault is reported this many times, because heartbeats can get lost. */
 #define CLEAR_REPEATS 3
 #define CACHED_SUBNETS_PER_LINK 4
-#define ROUTED_VIPS_PER_TICK 8 /* This is limited because routers rate-limit their replies. */
-/*
- * This bit marks an echo that is sent to a router from the node's own address, not from the VIP. The rest of
- * the sequence number is ECHO_TO_ROUTER and the VIP's slot.
- */
-#define ECHO_FROM_OWN_ADDRESS 0x4000u
-
-_Static_assert(VIPS_MAX <= ECHO_FROM_OWN_ADDRESS, "a VIP's slot fits below the flags of the sequence number");
+constexpr unsigned FAULTS_PER_TICK = 8; /* Heartbeats have room for only so many results. */
+constexpr unsigned RETRIES_PER_TICK = 512;
 
 /* What is known about a VIP of this node. It is reset when the VIP moves. */
 struct own_vip_state
 {
+    uint64_t moved;
+    uint32_t due_tick;
     uint32_t dropped_reply_tick;
     uint8_t n_unanswered; /* consecutive echoes from a routed VIP without a reply */
     bool has_own_reply;   /* A router has replied to the last echo from the node's own address. */
@@ -60,50 +60,41 @@ struct gateway_state
 
 struct self_check
 {
-    const struct context *context;
     struct reach_round *round;
-    const struct reach_neighbours *neighbours;
-    struct conflict_detector *conflict;
-    uint64_t token_secret;
-    unsigned n_routed_in_tick;
+    const struct link_check *links;
+    struct echo sockets[2]; /* They are read once in a tick, so that no stranger can wake the event loop. */
+    int last_vip;
     struct gateway_state gateways[GATEWAYS_TRACKED];
     unsigned next_gateway;
     struct cached_result cache[LINK_NAMES_MAX][CACHED_SUBNETS_PER_LINK][2];
     struct own_vip_state vips[VIPS_MAX];
 };
 
-struct self_check *self_check_new(const struct context *context, struct reach_round *round,
-                                  const struct reach_neighbours *neighbours,
-                                  struct conflict_detector *conflict)
+struct self_check *self_check_new(struct reach_round *round, const struct link_check *links)
 {
     struct self_check *check = daemon_alloc(sizeof *check);
 
-    check->context = context;
     check->round = round;
-    check->neighbours = neighbours;
-    check->conflict = conflict;
-    check->token_secret = daemon_random();
+    check->links = links;
+    check->sockets[0] = (struct echo){.fd = -1, .family = 4, .answers = true};
+    check->sockets[1] = (struct echo){.fd = -1, .family = 6, .answers = true};
     return check;
 }
 
 void self_check_free(struct self_check *check)
 {
+    FOR_ALL(socket, check->sockets) {
+        fd_close(&socket->fd);
+    }
     free(check);
 }
 
-void self_check_begin_tick(struct self_check *check)
+int self_check_open(struct self_check *check)
 {
-    check->n_routed_in_tick = 0;
-}
+    int ipv4_fd = echo_open(&check->sockets[0]);
+    int ipv6_fd = echo_open(&check->sockets[1]);
 
-void self_check_forget_vip(struct self_check *check, int vip)
-{
-    check->vips[vip] = (struct own_vip_state){0};
-}
-
-void self_check_record_dropped_reply(struct self_check *check, int vip)
-{
-    check->vips[vip].dropped_reply_tick = reach_round_get_current_tick(check->round);
+    return ipv4_fd < 0 && ipv6_fd < 0 ? ipv4_fd : 0;
 }
 
 /* ---------------------------------------------------------------- The gateway to clients outside the subnet
@@ -145,20 +136,25 @@ static struct gateway_state *find_or_add_gateway(struct self_check *check, const
     return gateway;
 }
 
-void self_check_record_gateway_mac(struct self_check *check, const struct addr *addr,
-                                   const uint8_t mac[MAC_SIZE])
+void self_check_handle_message(struct self_check *check, const struct arp_nd *message)
 {
+    struct addr claimed;
+
     FOR_ALL(gateway, check->gateways) {
-        if (addr_equal(&gateway->hop.via, addr)) {
-            gateway->mac_tick = reach_round_get_current_tick(check->round);
-            memcpy(gateway->mac, mac, MAC_SIZE);
+        if (arp_nd_claim(message, &claimed) && addr_equal(&gateway->hop.via, &claimed)) {
+            gateway->mac_tick = check->round->tick;
+            memcpy(gateway->mac, message->mac, MAC_SIZE);
         }
     }
 }
 
 static enum reach check_unresolved_gateway(struct self_check *check, const struct gateway_state *gateway)
 {
-    reach_round_resolve_neighbour(check->round, &gateway->hop.via);
+    const struct probe_request request = {
+        .class = PROBE_CLASS_HOSTS, .to.addr = gateway->hop.via, .ifindex = (unsigned)gateway->hop.ifindex};
+
+    /* The request only makes the kernel resolve the gateway. */
+    (void)probe_engine_send(check->round->engine, &request);
     return gateway->n_failures == GATEWAY_FAILURES_MAX ? REACH_GATEWAY_SILENT : REACH_UNKNOWN;
 }
 
@@ -169,10 +165,10 @@ static enum reach check_unresolved_gateway(struct self_check *check, const struc
 static enum reach check_static_gateway_entry(struct self_check *check, const struct gateway_state *gateway,
                                              const uint8_t static_mac[MAC_SIZE])
 {
-    const char *dev = mirror_name(netlink_mirror(check->context->netlink), gateway->hop.ifindex);
+    const char *dev = mirror_name(netlink_mirror(check->round->context->netlink), gateway->hop.ifindex);
 
-    conflict_solicit(check->conflict, dev, &gateway->hop.via, &(struct addr){0});
-    if (reach_round_is_tick_recent(check->round, gateway->mac_tick, GATEWAY_MAC_VALID_TICKS) &&
+    conflict_solicit(check->round->conflict, dev, &gateway->hop.via, &(struct addr){0});
+    if (reach_is_recent(check->round, gateway->mac_tick, GATEWAY_MAC_VALID_TICKS) &&
         memcmp(gateway->mac, static_mac, MAC_SIZE) != 0) {
         return REACH_NO_GATEWAY;
     }
@@ -184,7 +180,8 @@ static enum reach find_gateway_fault(struct self_check *check, const struct addr
 {
     struct gateway_lookup lookup = {.packet = {.from = *vip, .to = *host_get_sample_remote_address(vip)}};
 
-    int err = requester_run_request(check->context->requester, look_up_gateway, &lookup, sizeof lookup);
+    int err =
+        requester_run_request(check->round->context->requester, look_up_gateway, &lookup, sizeof lookup);
     if (err != 0 || lookup.packet.hop.via.family == 0) {
         return REACH_UNKNOWN;
     }
@@ -218,21 +215,13 @@ static bool find_prober_address(const struct table *table, int vip, struct addr 
     return false;
 }
 
-static bool is_alone_on_link(const struct self_check *check, int link)
-{
-    int self = reach_round_get_own_node_slot(check->round);
-
-    return !reach_neighbours_any_node_replied(check->neighbours, link, self, OWN_PROOF_TICKS) &&
-           reach_neighbours_find_any_host(check->neighbours, link, UINT64_MAX) == HOST_ABSENT;
-}
-
 /* Returns why a VIP on the interface `dev` cannot reply to `prober`, or REACH_UNKNOWN if no fault is found.
  */
 static enum reach find_reply_fault(struct self_check *check, const struct addr *vip,
                                    const struct addr *prober, const char *dev, int probe_link)
 {
-    const struct context *context = check->context;
-    const struct node *self = reach_round_get_own_node(check->round);
+    const struct context *context = check->round->context;
+    const struct node *self = reach_get_own_node(check->round);
     struct addr own;
 
     if (!host_has_route(vip, prober) || host_misroutes_subnet(context, self, vip, prober)) {
@@ -244,7 +233,7 @@ static enum reach find_reply_fault(struct self_check *check, const struct addr *
     if (!host_accepts_packet(context, dev, prober, vip, true)) {
         return REACH_DROPPED;
     }
-    if (is_alone_on_link(check, probe_link)) {
+    if (link_check_is_alone(check->links, probe_link)) {
         return REACH_ALONE;
     }
     if (!host_has_route(vip, host_get_sample_remote_address(vip))) {
@@ -253,37 +242,38 @@ static enum reach find_reply_fault(struct self_check *check, const struct addr *
     return find_gateway_fault(check, vip);
 }
 
-/* Calls find_reply_fault() at most once in PROBE_TIMEOUT_TICKS for each interface, subnet and family. */
+/* Calls find_reply_fault() at most once in REACH_RETRY_TICKS for each interface, subnet and family. */
 static enum reach find_reply_fault_cached(struct self_check *check, int vip, int probe_link,
                                           const struct link *carrier)
 {
-    const struct addr *addr = context_vip_addr(check->context, vip);
-    int position = (int)(carrier - reach_round_get_own_node(check->round)->links);
-    unsigned ifindex = reach_neighbours_get_ifindex(check->neighbours, position);
+    const struct addr *addr = context_vip_addr(check->round->context, vip);
+    int position = (int)(carrier - reach_get_own_node(check->round)->links);
+    unsigned ifindex = netlink_index(check->round->context->netlink, carrier->name);
     struct cached_result *cached =
         &check->cache[position][probe_link % CACHED_SUBNETS_PER_LINK][addr->family == 6];
     struct addr prober;
 
     if (cached->ifindex == ifindex && cached->probe_link == probe_link &&
-        reach_round_is_tick_recent(check->round, cached->tick, PROBE_TIMEOUT_TICKS - 1)) {
+        reach_is_recent(check->round, cached->tick, REACH_RETRY_TICKS - 1)) {
         return (enum reach)cached->result;
     }
-    if (!find_prober_address(check->context->table, vip, &prober)) {
+    if (!find_prober_address(check->round->context->table, vip, &prober)) {
         return REACH_UNKNOWN;
     }
     enum reach result = find_reply_fault(check, addr, &prober, carrier->name, probe_link);
-    *cached = (struct cached_result){.tick = reach_round_get_current_tick(check->round),
+    *cached = (struct cached_result){.tick = check->round->tick,
                                      .ifindex = ifindex,
                                      .probe_link = (int16_t)probe_link,
                                      .result = (uint8_t)result};
     return result;
 }
 
+/* Returns whether a result was added. */
 static bool check_vip_on_link(struct self_check *check, int vip)
 {
-    const struct table *table = check->context->table;
+    const struct table *table = check->round->context->table;
     struct own_vip_state *state = &check->vips[vip];
-    int self = reach_round_get_own_node_slot(check->round);
+    int self = check->round->self;
     int probe_link = reach_find_probe_interface(table, self, &table->vips[vip].address.addr);
     const struct link *carrier = table_link_for(table, self, &table->vips[vip]);
 
@@ -291,7 +281,7 @@ static bool check_vip_on_link(struct self_check *check, int vip)
         return false;
     }
     enum reach result = REACH_MUTE;
-    if (!reach_round_is_tick_recent(check->round, state->dropped_reply_tick, DROPPED_REPLY_VALID_TICKS)) {
+    if (!reach_is_recent(check->round, state->dropped_reply_tick, DROPPED_REPLY_VALID_TICKS)) {
         result = find_reply_fault_cached(check, vip, probe_link, carrier);
     }
     if (result != REACH_UNKNOWN) {
@@ -301,7 +291,7 @@ static bool check_vip_on_link(struct self_check *check, int vip)
     } else {
         return false;
     }
-    reach_round_add_result(check->round, vip, result);
+    reach_add_result(check->round, vip, result);
     return true;
 }
 
@@ -313,98 +303,122 @@ static bool check_vip_on_link(struct self_check *check, int vip)
  * router replies to neither, nothing is known about it.
  */
 
-static uint64_t make_router_token(const struct self_check *check, int vip)
+static void on_router_result(const struct probe_request *request, enum probe_result result)
 {
-    return check->token_secret + reach_round_get_vip_move_index(check->round, vip);
-}
+    struct self_check *check = request->ud;
+    int vip = reach_find_tagged_vip(check->round, request->tag);
 
-void self_check_handle_router_reply(struct self_check *check, const struct addr *router,
-                                    const struct echo_tag *tag)
-{
-    int vip = tag->number % VIPS_MAX;
-    struct own_vip_state *state = &check->vips[vip];
-
-    if (tag->token != make_router_token(check, vip) || state->n_unanswered == 0) {
-        return; /* The reply is late or forged, or another router has replied already. */
+    if (result != PROBE_ANSWERED || vip == SLOT_NONE || check->vips[vip].n_unanswered == 0) {
+        return; /* Another router may have replied already. */
     }
-    state->has_own_reply = (tag->number & ECHO_FROM_OWN_ADDRESS) != 0;
-    reach_round_log_probe(check->round, vip, router, state->has_own_reply ? "icmp" : "icmp-from-vip",
-                          "reply");
+    struct own_vip_state *state = &check->vips[vip];
+    state->has_own_reply = request->from.family == 0;
     if (!state->has_own_reply) {
         state->n_unanswered = 0;
-        reach_round_schedule_probe(check->round, vip, PROBE_INTERVAL_TICKS, false);
-        reach_round_add_result(check->round, vip, REACH_ANSWERED);
+        state->due_tick = check->round->tick + REACH_INTERVAL_TICKS;
+        reach_add_result(check->round, vip, REACH_ANSWERED);
     }
 }
 
-static void send_router_echoes(struct self_check *check, int vip, bool is_from_own_address)
+/* A probe without room counts as lost. */
+static void send_router_echoes(struct self_check *check, int vip, bool adds_own_address)
 {
-    const struct addr *addr = context_vip_addr(check->context, vip);
-    const struct node *self = reach_round_get_own_node(check->round);
-    unsigned flags = is_from_own_address ? ECHO_TO_ROUTER | ECHO_FROM_OWN_ADDRESS : ECHO_TO_ROUTER;
-    const struct echo_tag tag = {.number = (uint16_t)(flags | (unsigned)vip),
-                                 .token = make_router_token(check, vip)};
+    const struct addr *addr = context_vip_addr(check->round->context, vip);
+    const struct node *self = reach_get_own_node(check->round);
+    struct probe_request request = {.class = PROBE_CLASS_ROUTERS,
+                                    .timeout_ms = REACH_TIMEOUT_MS,
+                                    .on_result = on_router_result,
+                                    .ud = check,
+                                    .tag = reach_make_tag(check->round, vip)};
 
     FOR_FIRST(router, self->neighbors, self->n_neighbors) {
         if ((neighbor_get_routed_families(router) & link_family_bit(addr->family)) == 0 ||
             router->at.addr.family != addr->family) {
             continue;
         }
-        const struct echo_source source = {.from = is_from_own_address ? (struct addr){0} : *addr,
-                                           .ifindex = netlink_index(check->context->netlink, router->dev)};
-        int err = reach_round_send_echo(check->round, &router->at.addr, &source, &tag);
-        /* An echo that cannot be sent counts as lost. */
-        reach_round_log_probe(check->round, vip, &router->at.addr,
-                              is_from_own_address ? "icmp" : "icmp-from-vip",
-                              err == 0 ? "sent" : "cannot-send");
+        request.to.addr = router->at.addr;
+        request.ifindex = netlink_index(check->round->context->netlink, router->dev);
+        request.from = *addr;
+        (void)probe_engine_send(check->round->engine, &request);
+        request.class = PROBE_CLASS_HOSTS;
+        request.from = (struct addr){};
+        if (adds_own_address) {
+            (void)probe_engine_send(check->round->engine, &request);
+        }
     }
 }
 
-static bool check_routed_vip(struct self_check *check, int vip)
+static void check_routed_vip(struct self_check *check, int vip)
 {
     struct own_vip_state *state = &check->vips[vip];
-
-    if (check->context->config->bgp.skips_echoes) {
-        reach_round_schedule_probe(check->round, vip, PROBE_INTERVAL_TICKS, true);
-        reach_round_add_result(check->round, vip, REACH_UNKNOWN);
-        return false;
-    }
-    if (check->n_routed_in_tick == ROUTED_VIPS_PER_TICK) {
-        reach_round_schedule_probe(check->round, vip, 0, true);
-        return false;
-    }
-    check->n_routed_in_tick++;
-
     bool routers_ignore_echoes = state->n_unanswered > 1 && !state->has_own_reply;
+
     state->has_own_reply = false;
-    if (routers_ignore_echoes) {
+    if (routers_ignore_echoes || check->round->context->config->bgp.skips_echoes) {
         state->n_unanswered = 0;
-        reach_round_schedule_probe(check->round, vip, PROBE_INTERVAL_TICKS, true);
-        reach_round_add_result(check->round, vip, REACH_UNKNOWN);
-        return false;
+        reach_add_result(check->round, vip, REACH_UNKNOWN);
+        return;
     }
-    reach_round_schedule_probe(check->round, vip, PROBE_TIMEOUT_TICKS, true);
-    if (state->n_unanswered > PROBE_TIMEOUTS_MAX) {
-        reach_round_add_result(check->round, vip, REACH_NOT_PASSED);
+    state->due_tick = check->round->tick + REACH_RETRY_TICKS;
+    if (state->n_unanswered > REACH_MISSES_MIN) {
+        reach_add_result(check->round, vip, REACH_NOT_PASSED);
     } else {
         state->n_unanswered++;
     }
-    send_router_echoes(check, vip, false);
-    if (state->n_unanswered > 1) {
-        send_router_echoes(check, vip, true);
-    }
-    return true;
+    send_router_echoes(check, vip, state->n_unanswered > 1);
 }
 
-bool self_check_test_vip_can_reply(struct self_check *check, int vip)
-{
-    const struct vip *entry = &check->context->table->vips[vip];
+/* ---------------------------------------------------------------- The tick */
 
-    if (!context_host_has_vip(check->context, entry)) {
-        return false;
+static void on_retry(void *ud, const struct addr *own, const struct echo_tag *tag, enum echo_outcome outcome)
+{
+    struct self_check *check = ud;
+    int vip = table_vip_by_addr(check->round->context->table, own);
+
+    if (outcome == ECHO_REPLY_BLOCKED && vip != SLOT_NONE) {
+        check->vips[vip].dropped_reply_tick = check->round->tick;
     }
-    if (entry->settings.bgp) {
-        return check_routed_vip(check, vip);
+}
+
+void self_check_poll(struct self_check *check)
+{
+    const struct reach_round *round = check->round;
+    const struct table *table = round->context->table;
+    struct pollfd polled[] = {{.fd = check->sockets[0].fd, .events = POLLIN},
+                              {.fd = check->sockets[1].fd, .events = POLLIN}};
+    int first = check->last_vip + 1;
+    unsigned n_faults = 0;
+
+    /* One poll() is cheaper than reading the two queues of each socket, which are usually empty. */
+    if (poll(polled, LENGTH(polled), 0) > 0) {
+        FOR_ALL(socket, check->sockets) {
+            echo_receive(socket, RETRIES_PER_TICK, on_retry, check);
+        }
     }
-    return check_vip_on_link(check, vip);
+    for (int i = 0; i < table->vips_end && n_faults < FAULTS_PER_TICK; i++) {
+        int slot = (first + i) % table->vips_end;
+        const struct vip *vip = &table->vips[slot];
+        struct own_vip_state *state = &check->vips[slot];
+
+        if (state->moved != vip->moved) {
+            *state =
+                (struct own_vip_state){.moved = vip->moved, .due_tick = round->tick + REACH_SETTLE_TICKS};
+        }
+        if (round->tick < state->due_tick || vip->owner != round->self) {
+            continue;
+        }
+        if (!probe_engine_has_room(round->engine, PROBE_CLASS_ROUTERS)) {
+            return;
+        }
+        check->last_vip = slot;
+        state->due_tick = round->tick + REACH_INTERVAL_TICKS;
+        if (!vip_is_there(vip) || !context_host_has_vip(round->context, vip)) {
+            continue;
+        }
+        if (vip->settings.bgp) {
+            check_routed_vip(check, slot);
+        } else {
+            n_faults += check_vip_on_link(check, slot);
+        }
+    }
 }

@@ -256,9 +256,7 @@ static int send_via_neighbour(const struct echo *echo, const struct addr *to,
     if (err < 0) {
         return err;
     }
-    /* A host that has the address itself would drop the neighbour's reply, so it answers on loopback. */
-    const struct addr *via = addr_equal(&own, to) ? to : &source->via;
-    (void)sockaddr_from_endpoint(&(struct endpoint){.addr = *via}, &next_hop);
+    (void)sockaddr_from_endpoint(&(struct endpoint){.addr = source->via}, &next_hop);
     size_t header_size = build_ip_header(&own, to, &packet, &header);
     struct iovec parts[] = {{.iov_base = &header, .iov_len = header_size},
                             {.iov_base = &packet, .iov_len = get_packet_size(&packet)}};

@@ -49,7 +49,7 @@ static bool read_neighbour(void *ud, const struct nlmsghdr *message)
         return false;
     }
     uint16_t state = parsed.header.ndm_state;
-    *neighbour = (struct neighbour){.addr = parsed.addr, .ifindex = (unsigned)parsed.header.ndm_ifindex, .confirmed_ms = UINT32_MAX};
+    *neighbour = (struct neighbour){.addr = parsed.addr, .ifindex = (unsigned)parsed.header.ndm_ifindex};
     memcpy(neighbour->mac, parsed.mac, sizeof neighbour->mac);
     if (state & (NUD_PERMANENT | NUD_NOARP)) {
         neighbour->is = NEIGHBOUR_FIXED;
@@ -57,9 +57,6 @@ static bool read_neighbour(void *ud, const struct nlmsghdr *message)
         neighbour->is = NEIGHBOUR_KNOWN;
     } else if (state & (NUD_INCOMPLETE | NUD_FAILED)) {
         neighbour->is = NEIGHBOUR_SOUGHT;
-    }
-    if (neighbour->is == NEIGHBOUR_KNOWN && parsed.has_cache_info) {
-        neighbour->confirmed_ms = (uint32_t)MIN((uint64_t)parsed.confirmed_ticks * 1000 / (uint64_t)sysconf(_SC_CLK_TCK), UINT32_MAX);
     }
     return !(state & NUD_NOARP);
 }
@@ -77,92 +74,40 @@ int neighbour_find(unsigned ifindex, const struct addr *addr, struct neighbour *
 
 struct search
 {
-    const struct addr *addrs; /* those with these addresses, that were not written down; or */
-    const unsigned *ifindex;  /* those on these interfaces that have a hardware address */
-    unsigned n;
-    struct neighbours *found;
+    const struct addr *addrs;
+    unsigned n_addrs;
+    bool keeps_resolved;
+    unsigned n_found;
+    struct neighbour found[NEIGHBOURS_MAX];
 };
 
-static bool has_hardware_address(const struct neighbour *neighbour)
+static bool collect_neighbour(void *ud, const struct nlmsghdr *header)
 {
-    switch (neighbour->is) {
-    case NEIGHBOUR_KNOWN:
-    case NEIGHBOUR_FIXED:
-        return true;
-    case NEIGHBOUR_NONE:
-    case NEIGHBOUR_SOUGHT:
-        break;
-    }
-    return false;
-}
-
-static bool matches_search(const struct search *search, const struct neighbour *neighbour)
-{
-    for (unsigned i = 0; i < search->n; i++) {
-        if (search->addrs) {
-            if (neighbour->is != NEIGHBOUR_FIXED && addr_equal(&search->addrs[i], &neighbour->addr)) {
-                return true;
-            }
-        } else if (has_hardware_address(neighbour) && search->ifindex[i] == neighbour->ifindex) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Keeps those that were confirmed last. */
-static bool look_at(void *ud, const struct nlmsghdr *header)
-{
-    const struct search *search = ud;
-    struct neighbours *found = search->found;
+    struct search *search = ud;
     struct neighbour neighbour;
 
-    if (!read_neighbour(&neighbour, header) || !matches_search(search, &neighbour)) {
+    if (!read_neighbour(&neighbour, header) || neighbour.is == NEIGHBOUR_FIXED || (search->keeps_resolved && neighbour.is == NEIGHBOUR_KNOWN)) {
         return true;
     }
-    if (found->n < NEIGHBOURS_MAX) {
-        found->list[found->n++] = neighbour;
-        return true;
-    }
-    struct neighbour *oldest = found->list;
-    FOR_ALL(other, found->list) {
-        if (other->confirmed_ms > oldest->confirmed_ms) {
-            oldest = other;
+    FOR_FIRST(addr, search->addrs, search->n_addrs) {
+        if (search->n_found < NEIGHBOURS_MAX && addr_equal(addr, &neighbour.addr)) {
+            search->found[search->n_found++] = neighbour;
         }
-    }
-    if (neighbour.confirmed_ms < oldest->confirmed_ms) {
-        *oldest = neighbour;
     }
     return true;
 }
 
-static int find_all(struct search *search)
+static int forget_neighbours(const struct addr *addrs, unsigned n, bool keeps_resolved)
 {
     const struct ndmsg header = {.ndm_family = AF_UNSPEC};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETNEIGH, NLM_F_DUMP, &header, sizeof header);
-
-    search->found->n = 0;
-    int err = nlsock_send_query(NETLINK_ROUTE, request, look_at, search);
-    return MIN(err, 0);
-}
-
-int neighbours_look(const unsigned *ifindex, unsigned n, struct neighbours *ret)
-{
-    return find_all(&(struct search){.ifindex = ifindex, .n = n, .found = ret});
-}
-
-static int forget_neighbours(const struct addr *addrs, unsigned n, bool keeps_resolved)
-{
-    struct neighbours found;
-    int err = find_all(&(struct search){.addrs = addrs, .n = n, .found = &found});
+    struct search search = {.addrs = addrs, .n_addrs = n, .keeps_resolved = keeps_resolved};
+    int err = nlsock_send_query(NETLINK_ROUTE, request, collect_neighbour, &search);
 
     if (err < 0) {
         return err;
     }
-    FOR_FIRST(neighbour, found.list, found.n) {
-        if (keeps_resolved && has_hardware_address(neighbour)) {
-            continue;
-        }
+    FOR_FIRST(neighbour, search.found, search.n_found) {
         err = neighbours_forget(neighbour->ifindex, &neighbour->addr);
         if (err != 0) {
             return err;

@@ -31,18 +31,10 @@ struct neighbour
         NEIGHBOUR_KNOWN,
         NEIGHBOUR_FIXED, /* somebody wrote it down, and the kernel never asks */
     } is;
-    uint8_t mac[6];        /* of one that is known or fixed */
-    uint32_t confirmed_ms; /* since it was last known to answer */
+    uint8_t mac[6]; /* of one that is known or fixed */
 };
 
-struct neighbours
-{
-    unsigned n;
-    struct neighbour list[NEIGHBOURS_MAX];
-};
-
-/* Those that the kernel heard of last, of the interfaces whose index is in ifindex[n]; what it knows of one. Both wait for rtnetlink's lock. 0 or -errno. */
-NODISCARD int neighbours_look(const unsigned *ifindex, unsigned n, struct neighbours *ret);
+/* What the kernel knows of one neighbour. Waits for rtnetlink's lock. 0 or -errno. */
 NODISCARD int neighbour_find(unsigned ifindex, const struct addr *addr, struct neighbour *ret);
 
 #endif

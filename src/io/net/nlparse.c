@@ -416,11 +416,10 @@ bool nlparse_neighbour(const struct nlmsghdr *message, struct parsed_neighbour *
 {
     static const struct nla_policy POLICY[] = {
         [NDA_DST] = IP_ADDRESS_POLICY,
-        [NDA_CACHEINFO] = {.minlen = sizeof(struct nda_cacheinfo)},
+        [NDA_LLADDR] = {},
     };
     struct nlattr *attrs[LENGTH(POLICY)];
     struct parsed_neighbour neighbour = {0};
-    struct nda_cacheinfo times = {0};
 
     if (message->nlmsg_type != RTM_NEWNEIGH) {
         return false;
@@ -434,9 +433,6 @@ bool nlparse_neighbour(const struct nlmsghdr *message, struct parsed_neighbour *
         return false;
     }
     get_mac_attribute(attrs[NDA_LLADDR], neighbour.mac);
-    nla_memcpy(&times, attrs[NDA_CACHEINFO], sizeof times);
-    neighbour.has_cache_info = attrs[NDA_CACHEINFO] != NULL;
-    neighbour.confirmed_ticks = times.ndm_confirmed;
     *ret = neighbour;
     return true;
 }

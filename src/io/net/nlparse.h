@@ -111,8 +111,6 @@ struct parsed_neighbour
     struct ndmsg header;
     struct addr addr;
     uint8_t mac[6];
-    bool has_cache_info;
-    uint32_t confirmed_ticks; /* clock ticks since the neighbour was last known to be reachable */
 };
 
 /* Parses RTM_NEWNEIGH of IPv4 or IPv6. */

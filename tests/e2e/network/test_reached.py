@@ -2,7 +2,6 @@
 VIPs as a client would. The traffic between the nodes uses a separate network. A dead switch port is
 a row of diagnosis/test_operators_day.py."""
 
-import re
 import socket
 import struct
 import time
@@ -13,7 +12,7 @@ import kernel
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
 from other_hosts import Rogue, wait_for_conflict
 from reported import list_findings
-from waits import eventually, stays
+from waits import after, eventually, stays
 
 VIP = socket.inet_aton("10.77.1.1")  # the address of the VIP named "one"
 REPORT_DELAY_S = 5  # A VIP that stays unreachable is reported within this time.
@@ -77,10 +76,10 @@ def test_debug_log_shows_each_probe_and_the_resulting_reachability():
         def wait_for_log_message(*texts):
             wait_until(lambda: all(text in prober.log_text() for text in texts), f"the log has {texts}", every=0.1)
 
-        wait_for_log_message("vip=one to=10.77.1.1 protocol=icmp event=sent", "protocol=icmp event=reply", "vip=one verdict=replies")
+        wait_for_log_message("to=10.77.1.1 protocol=icmp event=sent", "protocol=icmp event=reply", "vip=one verdict=replies")
         rules = "table ip closed {\nchain input {\ntype filter hook input priority 0\nip daddr 10.77.1.1 drop\n}\n}\n"
         owner.exec("nft", "-f", "-", input=rules)
-        wait_for_log_message("protocol=icmp event=timeout", "protocol=tcp event=no-reply", "vip=one other_hosts_reply=yes")
+        wait_for_log_message("protocol=icmp event=timeout", "protocol=tcp event=timeout", "vip=one other_hosts_reply=yes")
         stays(lambda: "suppressed=" not in prober.log_text())
         stays(lambda: "protocol=icmp" not in debugged["c"].log_text())
 
@@ -300,20 +299,14 @@ def test_frequent_heartbeats_do_not_speed_up_the_probes():
 
 @pytest.mark.release
 def test_a_vip_that_is_held_late_is_never_reported_as_unreachable():
-    """The VIP waits because of an address conflict, and the other nodes probe it in vain meanwhile."""
+    """The VIP waits because of an address conflict, and a probe would get no reply meanwhile."""
     with Cluster(3, profile=CALM) as debugged:
         rogue = Rogue(debugged)
-        probers = (debugged["b"], debugged["c"])
-        for prober in probers:
-            prober.extra["log"] = "debug"
         debugged.start().wait_formed()
         with rogue.has("10.77.1.1/16"):
             debugged.any().vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--nodes", "a")
             wait_for_conflict(debugged, "one")
-        verdict_after_silence = re.compile(r"vip=one other_hosts_reply=yes.*?vip=one verdict=([\w-]+)", re.DOTALL)
-        for prober in probers:
-            verdict = wait_until(lambda at=prober: verdict_after_silence.search(at.log_text()), "a probe fails")[1]
-            assert verdict == "unknown"
+        stays(lambda: debugged.vip("one")["reached"] is None, until=after(REPORT_DELAY_S), every=0.2)
 
         debugged.any().vipctl("vip", "set", "one", "--probe", "no")
         assert eventually(lambda: debugged.vip("one")["reached"], lambda reached: reached is not None) is True

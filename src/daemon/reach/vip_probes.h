@@ -1,0 +1,22 @@
+#ifndef VIPD_DAEMON_REACH_VIP_PROBES_H
+#define VIPD_DAEMON_REACH_VIP_PROBES_H
+
+/* Probes the VIPs of other nodes, and decides what their silence means (docs/design/reachability.md). */
+
+#include "daemon/reach/link_check.h"
+
+struct vip_probes;
+
+struct vip_probes *vip_probes_new(struct reach_round *round, struct link_check *links);
+void vip_probes_free(struct vip_probes *probes);
+
+/* Sends the probes that are due in this tick. */
+void vip_probes_poll(struct vip_probes *probes);
+
+/* Passes a message of ARP or neighbour discovery to the check that may be waiting for it. */
+void vip_probes_handle_message(struct vip_probes *probes, const struct arp_nd *message);
+
+/* Returns whether the checks have shown signs of a switch that limits ARP in the last hour. */
+bool vip_probes_suspect_arp_limit(const struct vip_probes *probes);
+
+#endif
