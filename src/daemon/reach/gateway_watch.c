@@ -7,9 +7,7 @@
 /* These are the times between two requests. */
 constexpr unsigned SUSPICIOUS_TICKS = 5;
 constexpr unsigned REST_TICKS = 11;
-constexpr unsigned LIMITED_TICKS = 25;
-constexpr unsigned SEARCH_TICKS = 50; /* Until the first reply, a request only shows whether pings pass. */
-constexpr unsigned SEARCHES_MAX = 3;  /* A node without VIPs gives up after so many requests. */
+constexpr unsigned SPARING_TICKS = 25; /* The gateways have never replied, or limit their replies. */
 
 /* So many missed requests are a silence. Six outlast a limit of one reply a second. */
 constexpr unsigned SILENCE_MISSES = 6;
@@ -87,9 +85,6 @@ static void record_facts(struct gateway_watch *watch, const struct gateway_facts
     if (is_cut_off != watch->is_cut_off || (!is_cut_off && facts->n_gateways == 0)) {
         start_over(watch, is_cut_off);
     }
-    if (facts->n_gateways > before->n_gateways) {
-        watch->n_due_requests = MAX(watch->n_due_requests, 1);
-    }
     if (facts->is_parted != before->is_parted || facts->has_quorum != before->has_quorum) {
         handle_cluster_change(watch, facts);
     }
@@ -106,23 +101,16 @@ static bool is_request_due(const struct gateway_watch *watch)
 {
     const struct gateway_facts *facts = &watch->facts;
     bool is_unanswered = watch->n_requests > 0;
+    bool is_sparing = !watch->has_replied || is_limited(watch);
+    bool is_asking = facts->is_holder || !facts->has_quorum || is_unanswered || watch->n_owed_replies > 0;
 
-    if (watch->n_due_requests > 0) {
-        return true;
-    }
-    if (!watch->has_replied) {
-        return watch->n_idle_ticks >= SEARCH_TICKS && (facts->is_holder || watch->n_requests < SEARCHES_MAX);
-    }
-    if (is_unanswered && !is_limited(watch) && watch->n_requests <= RETRIES_MAX) {
+    if (watch->n_due_requests > 0 || (is_unanswered && !is_sparing && watch->n_requests <= RETRIES_MAX)) {
         return true;
     }
     if (facts->suspects_firewall) {
         return watch->n_idle_ticks >= SUSPICIOUS_TICKS;
     }
-    if (facts->is_holder || !facts->has_quorum || is_unanswered || watch->n_owed_replies > 0) {
-        return watch->n_idle_ticks >= (is_limited(watch) ? LIMITED_TICKS : REST_TICKS);
-    }
-    return false;
+    return is_asking && watch->n_idle_ticks >= (is_sparing ? SPARING_TICKS : REST_TICKS);
 }
 
 bool gateway_watch_step(struct gateway_watch *watch, const struct gateway_facts *facts)
