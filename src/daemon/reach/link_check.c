@@ -6,6 +6,7 @@
 
 #include "daemon/vip/member_mac.h"
 #include "daemon/vip/probe_source.h"
+#include "io/net/neighbours.h"
 
 constexpr uint32_t RETRY_TICKS = 3;
 /* A first request follows a reply after RETRY_TICKS for each checked interface, within these bounds. */
@@ -45,7 +46,7 @@ struct link_state
     struct link_replies replies;
     unsigned n_asked[N_CANDIDATES];
     unsigned n_hosts;
-    struct addr hosts[KNOWN_HOSTS_MAX]; /* the last ones outside the cluster that ARP or ND has shown */
+    struct addr hosts[KNOWN_HOSTS_MAX]; /* the last ones that it has seen outside the cluster */
 };
 
 struct link_check
@@ -53,6 +54,9 @@ struct link_check
     const struct reach_round *round;
     uint64_t table_changed;
     uint32_t rest_ticks;
+    struct job job; /* It finds the hosts that the kernel knows on the interface `searched`. */
+    struct link_state *searched;
+    struct neighbour_search search;
     struct link_state links[LINK_NAMES_MAX];
 };
 
@@ -106,8 +110,12 @@ static void on_result(const struct probe_request *request, enum probe_result res
     }
 }
 
-static void remember_host(struct link_state *state, const struct addr *host)
+static void remember_host(const struct table *table, struct link_state *state, const struct addr *host,
+                          const uint8_t mac[MAC_SIZE])
 {
+    if (member_mac_is_of_any_node(table, mac) || table_vip_by_addr(table, host) != SLOT_NONE) {
+        return;
+    }
     FOR_ALL(known, state->hosts) {
         if (addr_equal(known, host)) {
             return;
@@ -127,18 +135,49 @@ void link_check_handle_message(struct link_check *check, const struct arp_nd *me
         return;
     }
     struct link_state *state = &check->links[link - self->links];
-    bool is_node = member_mac_is_of_any_node(context->table, message->mac);
     bool is_asked = addr_equal(&claimed, &state->replies.asked);
-    if (!is_node && table_vip_by_addr(context->table, &claimed) == SLOT_NONE) {
-        remember_host(state, &claimed);
-    }
-    if (is_node && is_asked) {
+    remember_host(context->table, state, &claimed, message->mac);
+    if (is_asked && member_mac_is_of_any_node(context->table, message->mac)) {
         state->replies.live_node = claimed;
     }
     /* The reply to a solicitation without a sender looks like an announcement. */
     if (arp_nd_is_reply(message) || (is_asked && message->kind == ARP_ND_ADVERTISEMENT)) {
         link_check_record_reply(check, (int)(link - self->links));
     }
+}
+
+static void search_hosts(void *data)
+{
+    (void)!neighbours_search(data); /* After an error, only the hosts that ARP or ND has shown are asked. */
+}
+
+static void on_hosts_found(void *ud)
+{
+    struct link_check *check = ud;
+
+    FOR_FIRST(host, check->search.found, check->search.n_found) {
+        if (host->is_reachable || check->searched->n_hosts < KNOWN_HOSTS_MAX) {
+            remember_host(check->round->context->table, check->searched, &host->addr, host->mac);
+        }
+    }
+}
+
+/* A client that keeps its connections busy sends no ARP, so only the kernel knows it. */
+static void start_search(struct link_check *check, struct link_state *state)
+{
+    if (job_is_pending(&check->job)) {
+        return;
+    }
+    check->searched = state;
+    check->search = (struct neighbour_search){.ifindex = state->ifindex};
+    check->job =
+        (struct job){.work = search_hosts, .data = &check->search, .done = on_hosts_found, .ud = check};
+    worker_queue(check->round->context->workers[WORKER_KERNEL], &check->job);
+}
+
+void link_check_close(struct link_check *check)
+{
+    worker_cancel(check->round->context->workers[WORKER_KERNEL], &check->job);
 }
 
 /* ---------------------------------------------------------------- Requests */
@@ -203,6 +242,9 @@ static void send_request(struct link_check *check, int position, const struct li
     if (replies->asked.family != 0) {
         send_probe(check, position, PROBE_ECHO, true); /* At rest, the check causes no ARP. */
         return;
+    }
+    if (replies->n_turns > 0) {
+        start_search(check, state);
     }
     for (int i = 0; i < N_CANDIDATES && replies->asked.family == 0; i++) {
         kind = replies->n_turns++ % N_CANDIDATES;

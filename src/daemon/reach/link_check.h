@@ -12,6 +12,9 @@ struct link_check;
 struct link_check *link_check_new(const struct reach_round *round);
 void link_check_free(struct link_check *check);
 
+/* Waits for the job that may be running, and drops it. */
+void link_check_close(struct link_check *check);
+
 /* Sends the requests that are due in this tick, and updates this node's health report. */
 void link_check_poll(struct link_check *check);
 

@@ -115,4 +115,5 @@ bool prober_open(struct prober *prober)
 void prober_close(struct prober *prober)
 {
     timer_stop(&prober->timer);
+    link_check_close(prober->links);
 }

@@ -49,7 +49,7 @@ static bool read_neighbour(void *ud, const struct nlmsghdr *message)
         return false;
     }
     uint16_t state = parsed.header.ndm_state;
-    *neighbour = (struct neighbour){.addr = parsed.addr, .ifindex = (unsigned)parsed.header.ndm_ifindex};
+    *neighbour = (struct neighbour){.addr = parsed.addr, .ifindex = (unsigned)parsed.header.ndm_ifindex, .is_reachable = state & NUD_REACHABLE};
     memcpy(neighbour->mac, parsed.mac, sizeof neighbour->mac);
     if (state & (NUD_PERMANENT | NUD_NOARP)) {
         neighbour->is = NEIGHBOUR_FIXED;
@@ -72,48 +72,52 @@ int neighbour_find(unsigned ifindex, const struct addr *addr, struct neighbour *
 
 /* ------------------------------------------------------------------ all of them */
 
-struct search
+static bool matches_search(const struct neighbour_search *search, const struct neighbour *neighbour)
 {
-    const struct addr *addrs;
-    unsigned n_addrs;
-    bool keeps_resolved;
-    unsigned n_found;
-    struct neighbour found[NEIGHBOURS_MAX];
-};
+    for (unsigned i = 0; i < search->n_addrs; i++) {
+        if (addr_equal(&search->addrs[i], &neighbour->addr)) {
+            return neighbour->is != NEIGHBOUR_FIXED;
+        }
+    }
+    return neighbour->ifindex == search->ifindex && neighbour->is == NEIGHBOUR_KNOWN;
+}
 
 static bool collect_neighbour(void *ud, const struct nlmsghdr *header)
 {
-    struct search *search = ud;
+    struct neighbour_search *search = ud;
     struct neighbour neighbour;
 
-    if (!read_neighbour(&neighbour, header) || neighbour.is == NEIGHBOUR_FIXED || (search->keeps_resolved && neighbour.is == NEIGHBOUR_KNOWN)) {
+    if (!read_neighbour(&neighbour, header) || !matches_search(search, &neighbour)) {
         return true;
     }
-    FOR_FIRST(addr, search->addrs, search->n_addrs) {
-        if (search->n_found < NEIGHBOURS_MAX && addr_equal(addr, &neighbour.addr)) {
-            search->found[search->n_found++] = neighbour;
-        }
+    if (search->n_found < NEIGHBOURS_MAX) {
+        search->found[search->n_found++] = neighbour;
+    } else if (neighbour.is_reachable) {
+        search->found[neighbour.mac[5] % NEIGHBOURS_MAX] = neighbour;
     }
     return true;
 }
 
-static int forget_neighbours(const struct addr *addrs, unsigned n, bool keeps_resolved)
+int neighbours_search(struct neighbour_search *search)
 {
     const struct ndmsg header = {.ndm_family = AF_UNSPEC};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETNEIGH, NLM_F_DUMP, &header, sizeof header);
-    struct search search = {.addrs = addrs, .n_addrs = n, .keeps_resolved = keeps_resolved};
-    int err = nlsock_send_query(NETLINK_ROUTE, request, collect_neighbour, &search);
+    int err = nlsock_send_query(NETLINK_ROUTE, request, collect_neighbour, search);
 
-    if (err < 0) {
-        return err;
-    }
+    return MIN(err, 0);
+}
+
+static int forget_neighbours(const struct addr *addrs, unsigned n, bool keeps_resolved)
+{
+    struct neighbour_search search = {.addrs = addrs, .n_addrs = n};
+    int err = neighbours_search(&search);
+
     FOR_FIRST(neighbour, search.found, search.n_found) {
-        err = neighbours_forget(neighbour->ifindex, &neighbour->addr);
-        if (err != 0) {
-            return err;
+        if (err == 0 && !(keeps_resolved && neighbour->is == NEIGHBOUR_KNOWN)) {
+            err = neighbours_forget(neighbour->ifindex, &neighbour->addr);
         }
     }
-    return 0;
+    return err;
 }
 
 int neighbours_ask_again(const struct addr *addrs, unsigned n)

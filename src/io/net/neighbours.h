@@ -31,8 +31,22 @@ struct neighbour
         NEIGHBOUR_KNOWN,
         NEIGHBOUR_FIXED, /* somebody wrote it down, and the kernel never asks */
     } is;
-    uint8_t mac[6]; /* of one that is known or fixed */
+    uint8_t mac[6];    /* of one that is known or fixed */
+    bool is_reachable; /* The kernel has had a sign of it within about half a minute. */
 };
+
+/* The caller sets either `ifindex`, to find the known neighbours of that interface, or `addrs`. */
+struct neighbour_search
+{
+    unsigned ifindex;
+    const struct addr *addrs;
+    unsigned n_addrs;
+    unsigned n_found;
+    struct neighbour found[NEIGHBOURS_MAX]; /* If there are more, reachable ones are preferred. Fixed ones are left out. */
+};
+
+/* Completes the search. It reads the kernel's whole table, so only a worker may call it. Returns 0 or -errno. */
+NODISCARD int neighbours_search(struct neighbour_search *search);
 
 /* What the kernel knows of one neighbour. Waits for rtnetlink's lock. 0 or -errno. */
 NODISCARD int neighbour_find(unsigned ifindex, const struct addr *addr, struct neighbour *ret);

@@ -10,6 +10,7 @@ import pytest
 
 import kernel
 from cluster import CALM, Cluster, ip, ip_batch, run, wait_until
+from networks import add_filter
 from other_hosts import Rogue, wait_for_conflict
 from reported import list_findings
 from waits import after, eventually, stays
@@ -310,3 +311,23 @@ def test_a_vip_that_is_held_late_is_never_reported_as_unreachable():
 
         debugged.any().vipctl("vip", "set", "one", "--probe", "no")
         assert eventually(lambda: debugged.vip("one")["reached"], lambda reached: reached is not None) is True
+
+
+@pytest.mark.release
+def test_vip_stays_with_a_client_that_only_the_kernel_knows():
+    """The subnet has no gateway, and splits. The client's traffic has kept both caches fresh since before the daemon's start."""
+    with Cluster(3, profile=CALM, separate=True) as cluster:
+        a = cluster["a"]
+        client_mac = kernel.links(cluster.client)["eth0"].mac
+        kernel.sysctl(a.netns, ipv4__neigh__eth0__base_reachable_time_ms=600000)
+        ip("-n", a.netns, "neigh", "replace", "10.77.0.250", "lladdr", client_mac, "dev", "eth0", "nud", "reachable")
+        ip("-n", cluster.client, "neigh", "replace", "10.77.1.1", "lladdr", a.mac(), "dev", "eth0", "nud", "permanent")
+        cluster.start().wait_formed()
+        a.vipctl("vip", "add", "10.77.1.1/16", "--name", "one", "--prefer", "a=100", "--wait")
+        cluster.move("one", a)
+        wait_for_vip_reachability(cluster, "one", True)
+        others = '{ "p-b", "p-c" }'
+        add_filter(cluster.bridge, "bridge split", "forward", f"iifname {others} oifname != {others} drop",
+                   f"iifname != {others} oifname {others} drop")  # fmt: skip
+        wait_for_vip_reachability(cluster, "one", False)
+        stays(lambda: client_can_ping(cluster, "10.77.1.1"), until=after(3 * REPORT_DELAY_S), every=0.5)
