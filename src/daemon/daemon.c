@@ -116,7 +116,7 @@ static void close_all(void *ud)
     set_phase(d, PHASE_CLOSED);
     dispatcher_close(d->dispatcher);
     successor_close(d->successor);
-    port_survey_close(modules->port_survey);
+    port_watch_close(modules->port_watch);
     refused_clients_close(modules->refused_clients);
     health_close(modules->health);
     prober_close(modules->prober);

@@ -261,7 +261,7 @@ static void fill_common_event_fields(struct dispatcher *dispatcher, struct event
     event->has_exact_fence = packet_fence_get_ebpf(modules->fence) != NULL;
     event->is_realtime = priority_was_raised();
     event->starts_units = units_list_starts(modules->units, &event->unit_starts);
-    event->trial_index = move_trials_follow_table(modules->move_trials);
+    event->trial_index = port_watch_get_trial_index(modules->port_watch);
     event->unconnected = members_unconnected_voters(modules->members);
     event->awaited_service = resting_backends_find_awaited_service(dispatcher->context, modules->backends);
     event->has_two_voters = consensus != NULL && consensus_get_other_voter(consensus) != 0;
@@ -558,7 +558,7 @@ static void poll_modules(struct dispatcher *dispatcher)
         update_kept_count(dispatcher);
         health_poll(modules->health);
         refused_clients_poll(modules->refused_clients);
-        port_survey_poll(modules->port_survey);
+        port_watch_poll(modules->port_watch);
         blocked_units_update_report(dispatcher->context, modules->units, modules->own_report);
         backends_poll(modules->backends);
         backends_report_poll(modules->backends_report);

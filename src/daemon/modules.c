@@ -581,16 +581,7 @@ static void create_vip_modules(struct modules *modules)
     modules->units = units_new(modules->context);
     modules->probe_engine = probe_engine_new(context);
     modules->health = health_new(context, modules->host, modules->units, on_extra_check_run, modules);
-    modules->client_reports = client_reports_new(modules->context, modules->members);
-    modules->refused_clients =
-        refused_clients_new(modules->context, modules->fence, modules->health, modules->client_reports);
-    modules->move_trials =
-        move_trials_new(modules->context, modules->fence, modules->client_reports, modules->hooks);
-    modules->port_survey =
-        port_survey_new(modules->context, &(struct port_survey_deps){.fence = modules->fence,
-                                                                     .own_report = modules->own_report,
-                                                                     .reports = modules->client_reports,
-                                                                     .trials = modules->move_trials});
+    modules->refused_clients = refused_clients_new(modules->context, modules->fence, modules->health);
 }
 
 static void create_service_modules(struct modules *modules)
@@ -624,6 +615,15 @@ static void create_service_modules(struct modules *modules)
                                                        .tickles = modules->tickles});
     modules->move_cleanup = move_cleanup_new(modules->context, modules->resets,
                                              socket_sync_get_table(modules->socket_sync), modules->keeper);
+    modules->client_reports = client_reports_new(modules->context, modules->members);
+    modules->port_watch =
+        port_watch_new(modules->context, &(struct port_watch_deps){.fence = modules->fence,
+                                                                   .hooks = modules->hooks,
+                                                                   .members = modules->members,
+                                                                   .keeper = modules->keeper,
+                                                                   .raft = modules->raft,
+                                                                   .engine = modules->probe_engine,
+                                                                   .reports = modules->client_reports});
     modules->alarms = alarms_new(modules->context, modules->raft, modules->backends_report);
     modules->service_maps =
         service_maps_new(context, modules->datapath, modules->backends, modules->flow_sync);
@@ -704,7 +704,7 @@ static void create_control_modules(struct modules *modules)
                                                       .backends_report = modules->backends_report,
                                                       .presence = modules->presence,
                                                       .arbiter = modules->arbiter,
-                                                      .client_reports = modules->client_reports,
+                                                      .port_watch = modules->port_watch,
                                                       .view = modules->view,
                                                       .notifications = modules->notifications,
                                                       .uptime_reports = modules->uptime_reports});
@@ -755,8 +755,7 @@ void modules_free(struct modules *modules)
     member_survey_free(modules->member_survey);
     referrals_free(modules->referrals);
     prober_free(modules->prober);
-    port_survey_free(modules->port_survey);
-    move_trials_free(modules->move_trials);
+    port_watch_free(modules->port_watch);
     refused_clients_free(modules->refused_clients);
     client_reports_free(modules->client_reports);
     health_free(modules->health);

@@ -27,6 +27,7 @@
 #include "daemon/pair/arbiter.h"
 #include "daemon/pair/gateway_group.h"
 #include "daemon/pair/presence.h"
+#include "daemon/ports/port_watch.h"
 #include "daemon/programs/audit.h"
 #include "daemon/reach/member_survey.h"
 #include "daemon/reach/probe_engine.h"
@@ -47,7 +48,6 @@
 #include "daemon/bgp/bgp.h"
 #include "daemon/vip/conflict.h"
 #include "daemon/checks/health.h"
-#include "daemon/checks/port_survey.h"
 #include "daemon/checks/refused_clients.h"
 #include "daemon/programs/hooks.h"
 #include "daemon/vip/host.h"
@@ -122,8 +122,7 @@ struct modules
     struct health_checks *health;
     struct client_reports *client_reports;
     struct refused_clients *refused_clients;
-    struct move_trials *move_trials;
-    struct port_survey *port_survey;
+    struct port_watch *port_watch;
     struct prober *prober;
     struct member_survey *member_survey;
     struct presence *presence;

@@ -7,21 +7,17 @@
 const struct value *clients_report_encode(const struct clients_report *report, struct value_arena *arena)
 {
     struct value *ports = value_array(arena);
-    struct value *clients = value_array(arena);
 
     FOR_FIRST(port, report->ports, report->n_ports) {
         value_push(arena, ports,
                    value_row(arena,
-                             "at %s, udp %d, idle_ms %u, moved %ju, attempts %ju, answers %ju, refusals %ju",
+                             "at %s, udp %d, idle_ms %u, moved %ju, attempts %ju, answers %ju, refusals %ju, "
+                             "recent_attempts %ju?, recent_answers %ju?, recent_refusals %ju?",
                              ENDPOINT_TEXT(&port->at), port->is_udp, port->idle_ms, port->moved,
-                             port->n_attempts, port->n_answers, port->n_refusals));
+                             port->n_attempts, port->n_answers, port->n_refusals, port->n_recent_attempts,
+                             port->n_recent_answers, port->n_recent_refusals));
     }
-    FOR_ALL(tag, report->known_clients) {
-        if (*tag != 0) {
-            value_push(arena, clients, value_uint(arena, *tag));
-        }
-    }
-    return value_row(arena, "ports %p, clients %p", ports, clients);
+    return value_row(arena, "ports %p", ports);
 }
 
 static void parse_port(const struct value *row, struct clients_report *report)
@@ -31,7 +27,10 @@ static void parse_port(const struct value *row, struct clients_report *report)
                                .moved = value_get_uint(row, "moved", 0),
                                .n_attempts = value_get_uint(row, "attempts", 0),
                                .n_answers = value_get_uint(row, "answers", 0),
-                               .n_refusals = value_get_uint(row, "refusals", 0)};
+                               .n_refusals = value_get_uint(row, "refusals", 0),
+                               .n_recent_attempts = value_get_uint(row, "recent_attempts", 0),
+                               .n_recent_answers = value_get_uint(row, "recent_answers", 0),
+                               .n_recent_refusals = value_get_uint(row, "recent_refusals", 0)};
 
     if (report->n_ports == SERVED_PORTS_MAX ||
         endpoint_parse(value_get_string(row, "at", ""), &port.at) != 0) {
@@ -46,15 +45,10 @@ static void parse_port(const struct value *row, struct clients_report *report)
 
 void clients_report_parse(const struct value *args, struct clients_report *ret)
 {
-    const struct value *client = value_first(value_get(args, "clients"));
 
     ret->n_ports = 0;
     FOR_ITEMS(row, value_get(args, "ports")) {
         parse_port(row, ret);
-    }
-    FOR_ALL(tag, ret->known_clients) {
-        *tag = (uint32_t)value_as_uint(client, 0);
-        client = client != NULL ? client->next : NULL;
     }
 }
 

@@ -2,13 +2,13 @@
 #define VIPD_WIRE_CLIENTS_REPORT_H
 
 /* What the clients of a node's VIPs get, as its packet fence has counted it. Nodes send that to each other in
- * the request "clients.report". See docs/design/serving.md. */
+ * the request "clients.report". See docs/design/readiness.md. */
 
 #include "base/addr.h"
+#include "table/vip/learnt_port.h"
 #include "wire/value.h"
 
-#define SERVED_PORTS_MAX 1024
-#define KNOWN_CLIENTS_N 128
+#define SERVED_PORTS_MAX 4096
 
 /* A port at which a VIP has served clients. */
 struct served_port
@@ -20,11 +20,15 @@ struct served_port
     uint64_t n_attempts;
     uint64_t n_answers;
     uint64_t n_refusals;
+    uint64_t n_recent_attempts; /* These count the last minute. */
+    uint64_t n_recent_answers;
+    uint64_t n_recent_refusals;
+    enum port_sign sign; /* Only a node's own report has these two. The others read them from the table. */
+    enum port_impact impact;
 };
 
 struct clients_report
 {
-    uint32_t known_clients[KNOWN_CLIENTS_N]; /* the fence's tags of recently answered clients, or 0 */
     unsigned n_ports;
     struct served_port ports[SERVED_PORTS_MAX]; /* ordered by their VIPs' addresses */
 };

@@ -8,6 +8,7 @@
 #include "seeds.h"
 #include "io/peers/seal.h"
 #include "wire/clients_report.h"
+#include "wire/port_messages.h"
 #include "wire/flows.h"
 #include "wire/frame.h"
 #include "wire/heartbeat.h"
@@ -173,18 +174,27 @@ static void report(const char *name, uint8_t links, uint8_t prefixes)
     seed("report", name, bytes, len);
 }
 
-static void clients(void)
+static void seed_clients(const char *name, const struct value *args)
 {
-    static struct clients_report report = {.known_clients = {7}, .n_ports = 2, .ports = {{.n_answers = 3}, {.is_udp = true}}};
-    AUTO_ARENA(arena, 1 << 16);
     void *bytes;
     size_t len;
 
+    seed_need(value_encode(args, 0, 1 << 16, &bytes, &len) == 0, name);
+    seed("clients", name, bytes, len);
+    free(bytes);
+}
+
+static void clients(void)
+{
+    static struct clients_report report = {.n_ports = 2, .ports = {{.n_answers = 3}, {.is_udp = true}}};
+    const struct port_update update = {.moved = 7, .number = 80, .sign = PORT_SIGN_NO_SOCKET, .facts = PORT_FACT_SOCKET};
+    AUTO_ARENA(arena, 1 << 16);
+
     seed_need(endpoint_parse("10.0.0.50:80", &report.ports[0].at) == 0, "clients");
     seed_need(endpoint_parse("[2001:db8::50]:53", &report.ports[1].at) == 0, "clients");
-    seed_need(value_encode(clients_report_encode(&report, &arena), 0, 1 << 16, &bytes, &len) == 0, "clients");
-    seed("clients", "two-ports", bytes, len);
-    free(bytes);
+    seed_clients("two-ports", clients_report_encode(&report, &arena));
+    seed_clients("verdict", port_updates_encode(&update, 1, &arena));
+    seed_clients("probe", port_probe_message_encode(&(struct port_probe_message){.at = report.ports[0].at}, &arena));
 }
 
 static void uptimes(void)

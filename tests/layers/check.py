@@ -74,7 +74,7 @@ FOLDER_ORDER = {
 # The layers whose sources are sorted into subfolders.
 SUBFOLDERS = FOLDER_ORDER | {
     "daemon": ("cluster", "vip", "fence", "reach", "pair", "services", "view", "notify", "control", "tools", "bgp", "programs", "checks", "connections",
-               "uptime"),
+               "uptime", "ports"),
     "ownership": (*FOLDER_ORDER["ownership"], "holder/stateless"),
     "table": ("apply", "attribute", "stored", "vip", "service", "notify"),
     "io/fence": ("ebpf", "nft"),
@@ -91,7 +91,7 @@ DAEMON_LEVELS = {
     "fence": 1, "programs": 1,
     "vip": 2, "cluster": 2,
     "connections": 3, "reach": 3, "pair": 3,
-    "checks": 4, "services": 4,
+    "checks": 4, "ports": 4, "services": 4,
     "view": 5,
     "notify": 6, "uptime": 6,
     "control": 7, "tools": 7,

@@ -8,7 +8,6 @@
 #include "daemon/timer.h"
 #include "io/fence/ebpf/watched.h"
 #include "ownership/holder/stopped_servers.h"
-#include "table/vip/dead_ports.h"
 #include "table/vip/early_move.h"
 
 /* A check gets at most one extra run in this time, however many VIPs require it. */
@@ -33,7 +32,6 @@ struct refused_clients
     const struct context *context;
     const struct packet_fence *fence;
     struct health_checks *health;
-    const struct client_reports *reports;
     struct fence_alerts *alerts; /* NULL until the first VIP has alerts */
     struct timer update_timer;
     struct timer run_timer;
@@ -206,7 +204,6 @@ static void begin_watch(struct refused_clients *refused, int slot)
         refused->has_logged_error = true;
         return;
     }
-    client_reports_inherit_ports(refused->reports, &watched.addr, get_fence(refused));
     refused->vips[slot] = watched;
     refused->vips_end = MAX(refused->vips_end, slot + 1);
     refused->n_changes++;
@@ -221,11 +218,9 @@ static void end_watch(struct refused_clients *refused, struct watched_vip *watch
 
 static bool should_watch(const struct refused_clients *refused, int slot)
 {
-    const struct table *table = refused->context->table;
-    const struct vip *vip = &table->vips[slot];
+    const struct vip *vip = &refused->context->table->vips[slot];
 
-    return vip_is_there(vip) && context_owns_vip(refused->context, vip) &&
-           (dead_ports_apply_to_vip(table, slot) || needs_alerts(refused, vip));
+    return vip_is_there(vip) && context_owns_vip(refused->context, vip);
 }
 
 /* Ends the watch in that slot unless it is still needed. A VIP that has moved away keeps its watch for the
@@ -241,8 +236,7 @@ static void end_outdated_watch(struct refused_clients *refused, int slot)
         return;
     }
     if (context_owns_vip(refused->context, vip)) {
-        if (vip->moved != watched->tenure || !should_watch(refused, slot) ||
-            watched->has_alerts != needs_alerts(refused, vip)) {
+        if (vip->moved != watched->tenure || watched->has_alerts != needs_alerts(refused, vip)) {
             end_watch(refused, watched);
         }
         return;
@@ -317,15 +311,13 @@ void refused_clients_poll(struct refused_clients *refused)
 /* ---------------------------------------------------------------- Start and stop */
 
 struct refused_clients *refused_clients_new(const struct context *context, const struct packet_fence *fence,
-                                            struct health_checks *health,
-                                            const struct client_reports *reports)
+                                            struct health_checks *health)
 {
     struct refused_clients *refused = daemon_alloc(sizeof *refused);
 
     refused->context = context;
     refused->fence = fence;
     refused->health = health;
-    refused->reports = reports;
     timer_init(&refused->update_timer, context, refused);
     timer_init(&refused->run_timer, context, refused);
     return refused;

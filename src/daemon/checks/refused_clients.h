@@ -4,15 +4,13 @@
 /* Has the packet fence watch this node's VIPs, and runs the checks of those that another node could take
  * when a client is refused (docs/design/early-moves.md). */
 
-#include "daemon/checks/client_reports.h"
 #include "daemon/checks/health.h"
 #include "daemon/fence/packet_fence.h"
 
 struct refused_clients;
 
 struct refused_clients *refused_clients_new(const struct context *context, const struct packet_fence *fence,
-                                            struct health_checks *health,
-                                            const struct client_reports *reports);
+                                            struct health_checks *health);
 void refused_clients_free(struct refused_clients *refused);
 
 /* Ends all watches. Call it before the packet fence is closed. */

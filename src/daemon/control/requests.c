@@ -98,11 +98,9 @@ static void receive_report(struct requests *r, struct call *call)
         call_takeover_receive_report(r->takeover, call);
     } else if (call_is(call, "notify.report")) {
         notifications_receive_report(r->deps.notifications, call->from, &call->request);
-    } else if (call_is(call, "clients.report")) {
-        client_reports_receive(r->deps.client_reports, call->from, call->request.args);
     } else if (call_is(call, "uptime.report")) {
         uptime_reports_receive(r->deps.uptime_reports, call->from, call->request.args);
-    } else {
+    } else if (!port_watch_receive(r->deps.port_watch, call->from, &call->request)) {
         backends_report_receive(r->deps.backends_report, call->from, &call->request);
     }
     call->state = CALL_DONE;

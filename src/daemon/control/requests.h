@@ -20,6 +20,7 @@
 #include "daemon/view/view.h"
 #include "daemon/pair/arbiter.h"
 #include "daemon/pair/presence.h"
+#include "daemon/ports/port_watch.h"
 #include "daemon/services/backends_report.h"
 #include "daemon/vip/addresses.h"
 
@@ -37,7 +38,7 @@ struct requests_deps
     struct backends_report *backends_report;
     struct presence *presence;
     struct arbiter *arbiter;
-    struct client_reports *client_reports;
+    struct port_watch *port_watch;
     struct view_source *view;
     struct notifications *notifications;
     struct uptime_reports *uptime_reports;

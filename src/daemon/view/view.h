@@ -11,7 +11,7 @@
 
 #include "api/api.h"
 #include "api/notify/notices.h"
-#include "daemon/checks/client_reports.h"
+#include "daemon/ports/client_reports.h"
 #include "daemon/checks/health.h"
 #include "daemon/cluster/bootstrap.h"
 #include "daemon/cluster/datagrams.h"

@@ -140,7 +140,7 @@ unsigned readiness_count_failing_ports(const struct table *table, int slot, int 
 
 /* ------------------------------------------------------------------ what is judged */
 
-static bool is_port_of_service(const struct table *table, int slot, bool is_udp, uint16_t number)
+bool readiness_is_port_of_service(const struct table *table, int slot, bool is_udp, uint16_t number)
 {
     FOR_FIRST(service, table->services, table->services_end) {
         if ((service->protocol == SERVICE_UDP) != is_udp) {
@@ -173,7 +173,7 @@ bool readiness_applies_to_port(const struct table *table, int slot, bool is_udp,
     if (open[0] != '\0' && !open_ports_contain(open, protocol, number)) {
         return false;
     }
-    return !is_port_of_service(table, slot, is_udp, number);
+    return !readiness_is_port_of_service(table, slot, is_udp, number);
 }
 
 static bool may_start_server_on_arrival(const struct table *table, int slot)

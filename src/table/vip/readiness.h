@@ -31,6 +31,8 @@ const struct learnt_port *readiness_find_port(const struct table *table, int slo
 
 unsigned readiness_count_failing_ports(const struct table *table, int slot, int node);
 
+bool readiness_is_port_of_service(const struct table *table, int slot, bool is_udp, uint16_t number);
+
 /* Returns whether the table may have the port. It may not if the VIP is managed, or if the port is ignored,
  * closed, or that of a service. */
 bool readiness_applies_to_port(const struct table *table, int slot, bool is_udp, uint16_t number);

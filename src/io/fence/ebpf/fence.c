@@ -124,8 +124,8 @@ static int note_programs(struct fence *fence)
     fence->withheld_fd = bpf_map__fd(skeleton->maps.withheld);
     fence->ports_fd = bpf_map__fd(skeleton->maps.ports);
     fence->watched_fd = bpf_map__fd(skeleton->maps.watched);
-    fence->served_ports_fd = bpf_map__fd(skeleton->maps.served_ports);
-    fence->known_clients_fd = bpf_map__fd(skeleton->maps.known_clients);
+    fence->learnt_ports_fd = bpf_map__fd(skeleton->maps.learnt_ports);
+    fence->new_ports_fd = bpf_map__fd(skeleton->maps.new_ports);
     fence->alerts_fd = bpf_map__fd(skeleton->maps.alerts);
     fence->kernel_has_fd = bpf_map__fd(skeleton->maps.kernel_has);
     list_first(skeleton, first);

@@ -13,7 +13,7 @@ struct fence
     struct fence_bpf *skeleton;
     uint64_t *lease, *lifetime; /* the kernel's memory */
     int lock_fd;
-    int vips_fd, expiring_fd, kernel_has_fd, vip_links_fd, interfaces_fd, kept_fd, withheld_fd, ports_fd, watched_fd, served_ports_fd, known_clients_fd, alerts_fd;
+    int vips_fd, expiring_fd, kernel_has_fd, vip_links_fd, interfaces_fd, kept_fd, withheld_fd, ports_fd, watched_fd, learnt_ports_fd, new_ports_fd, alerts_fd;
     struct port_rules port_rules; /* what the map `ports` has */
     _Atomic bool vips_set; /* The thread that attaches the programs reads this flag. */
     bool sealed; /* lease 0 for good */

@@ -1,12 +1,10 @@
 /* Part of fence.bpf.c: counts the attempts, answers and refusals at the ports of watched VIPs
- * (docs/design/serving.md). It also alerts the daemon at a server's first refusal, and holds such refusals
+ * (docs/design/readiness.md). It also alerts the daemon at a server's first refusal, and holds such refusals
  * back for a moment (docs/design/early-moves.md). Include it after kept.bpf.h. */
 
 #define ALERTS_BYTES 4096 /* libbpf rounds this up to the size of a page. */
 #define NS_PER_MS 1000000ull
 #define ICMP_PORT_UNREACHABLE 3
-#define ANSWER_PRECISION_MS                                                                                  \
-    100 /* The processors share the counts of a busy port, so they seldom write them. */
 
 #define ND_HOP_LIMIT 255
 
@@ -22,25 +20,29 @@ struct
     __type(value, struct fence_watched);
 } watched SEC(".maps");
 
-/* The ports on which the watched VIPs have served a client. */
+/* The ports that the table has. The daemon adds and removes the entries. */
+struct
+{
+    __uint(type, BPF_MAP_TYPE_HASH);
+    __uint(map_flags, BPF_F_NO_PREALLOC);
+    __uint(max_entries, FENCE_LEARNT_PORTS_MAX);
+    __type(key, struct fence_port_key);
+    __type(value, struct fence_port_counts);
+} learnt_ports SEC(".maps");
+
+/* The other ports of watched VIPs that have had traffic. A port scan can displace only these. */
 struct
 {
     __uint(type, BPF_MAP_TYPE_LRU_HASH);
-    __uint(max_entries, FENCE_PORTS_MAX);
+    __uint(max_entries, FENCE_NEW_PORTS_MAX);
     __type(key, struct fence_port_key);
     __type(value, struct fence_port_counts);
-} served_ports SEC(".maps");
+} new_ports SEC(".maps");
 
-struct
-{
-    __uint(type, BPF_MAP_TYPE_ARRAY);
-    __uint(max_entries, FENCE_KNOWN_CLIENTS_N);
-    __type(key, __u32);
-    __type(value, __u32);
-} known_clients SEC(".maps");
-
-/* A port gets its entry with its first answer, and so has had one attempt. */
-static const struct fence_port_counts FIRST_COUNTS = {.total_attempts = 1};
+/* These are the first values of an entry. The SYN before a port's first answer has not been counted. */
+static const struct fence_port_counts AT_FIRST_ARRIVAL = {0};
+static const struct fence_port_counts AT_FIRST_HANDSHAKE = {.total_attempts = 1};
+static const struct fence_port_counts AT_FIRST_DEPARTURE = {.is_outgoing = 1};
 
 /* Each alert is the struct fence_key of a VIP. */
 struct
@@ -91,6 +93,7 @@ struct watched_work
     struct fence_port_key key;
     __u64 client; /* a digest of its address */
     __u64 client_port;
+    __u64 hop_limit;
     __u64 is_link_local; /* The packet may be neighbour discovery. */
 };
 
@@ -187,6 +190,7 @@ static __always_inline enum port_sign watched_read_ipv4(struct __sk_buff *skb, s
     work->key.vip.family = 4;
     work->key.vip.addr[0] = FRONT(direction == IN ? work->ip4.daddr : work->ip4.saddr);
     work->client = direction == IN ? work->ip4.saddr : work->ip4.daddr;
+    work->hop_limit = work->ip4.ttl;
     if (work->ip4.protocol == IPPROTO_TCP) {
         return watched_read_segment(skb, work, payload, direction);
     }
@@ -219,6 +223,7 @@ static __always_inline enum port_sign watched_read_ipv6(struct __sk_buff *skb, s
     work->key.vip.addr[0] = own[0];
     work->key.vip.addr[1] = own[1];
     work->client = FENCE_DIGEST(client);
+    work->hop_limit = work->ip6.hop_limit;
     if (work->ip6.next == IPPROTO_TCP) {
         return watched_read_segment(skb, work, payload, direction);
     }
@@ -239,130 +244,131 @@ static __always_inline enum port_sign watched_read_ipv6(struct __sk_buff *skb, s
 }
 
 /* All processors read the lease beside this value, so only a change writes it. */
-static __always_inline void watched_report_news(enum fence_port_news news)
+static __always_inline void watched_report_news(void)
 {
     const __u32 key = FENCE_LEASE_PORT_NEWS;
-    volatile __u64 *known = bpf_map_lookup_elem(&lease, &key);
+    volatile __u64 *has_news = bpf_map_lookup_elem(&lease, &key);
 
-    if (known && *known < news) {
-        *known = news;
+    if (has_news && !*has_news) {
+        *has_news = true;
     }
 }
 
-/* Prepares the port's totals for this frame. Returns false if the frame does not count, because it also
- * passes another interface, such as a bridge above this one. */
-static __always_inline bool watched_open_totals(const struct __sk_buff *skb, const struct watched_work *work,
-                                                volatile struct fence_port_counts *port, __u64 tenure)
+/* Returns the port's entry, or NULL. A port without one gets the value `first`, unless that is NULL. */
+static __always_inline volatile struct fence_port_counts *
+watched_find_port(struct watched_work *work, const struct fence_port_counts *first)
 {
-    const struct fence_vip_links *links = bpf_map_lookup_elem(&vip_links, &work->key.vip);
+    struct fence_port_counts *port = bpf_map_lookup_elem(&learnt_ports, &work->key);
 
-    if (!links || (links->ifindexes[0] != skb->ifindex && links->ifindexes[1] != skb->ifindex)) {
+    if (!port) {
+        port = bpf_map_lookup_elem(&new_ports, &work->key);
+    }
+    if (port || !first) {
+        return port;
+    }
+    bpf_map_update_elem(&new_ports, &work->key, first, BPF_NOEXIST);
+    return bpf_map_lookup_elem(&new_ports, &work->key);
+}
+
+/* Returns a digest of the client's address and port. */
+static __always_inline __u64 watched_get_flow(const struct watched_work *work)
+{
+    return slot_mix_bits(work->client) + work->client_port;
+}
+
+/* Prepares the port's entry for this frame. Returns false if the frame belongs to a probe. */
+static __always_inline bool watched_open_port(const struct watched_work *work,
+                                              volatile struct fence_port_counts *port, __u64 tenure)
+{
+    if (port->probe_flow == watched_get_flow(work)) {
         return false;
     }
-    if (port->totals_tenure != tenure && port->totals_tenure != 0) {
+    if (port->tenure != tenure && port->tenure != 0) {
+        port->alert_ns = 0;
+        port->n_unanswered = 0;
+        port->n_replies = 0;
         port->total_attempts = 0;
-        port->total_known_attempts = 0;
         port->total_answers = 0;
         port->total_refusals = 0;
     }
-    port->totals_tenure = tenure;
-    if (port->n_clients >= FENCE_CLIENTS_MIN) {
-        watched_report_news(FENCE_NEWS_COUNTS);
-    }
+    port->tenure = tenure;
     return true;
 }
 
-/* Returns the element of `known_clients` for the packet's client, or NULL. */
-static __always_inline volatile __u32 *watched_find_client(const struct watched_work *work, __u32 *ret_tag)
+/* Adds the frame to a total, unless it also passes another interface, such as a bridge above this one. */
+static __always_inline void watched_add_to_total(const struct __sk_buff *skb, const struct watched_work *work,
+                                                 volatile __u64 *total)
 {
-    const __u64 server = slot_mix_bits(FENCE_DIGEST(work->key.vip.addr) + work->key.port);
+    const struct fence_vip_links *links = bpf_map_lookup_elem(&vip_links, &work->key.vip);
 
-    *ret_tag = (__u32)slot_mix_bits(server ^ work->client) | 1;
-    const __u32 index = FENCE_KNOWN_CLIENT_INDEX(*ret_tag);
-    return bpf_map_lookup_elem(&known_clients, &index);
+    if (links && (links->ifindexes[0] == skb->ifindex || links->ifindexes[1] == skb->ifindex)) {
+        __sync_fetch_and_add(total, 1);
+    }
 }
 
+/* Returns whether the flow differs from the last two at that port, and remembers it. */
+static __always_inline bool watched_add_flow(const struct watched_work *work,
+                                             volatile struct fence_port_counts *port)
+{
+    __u64 flow = watched_get_flow(work);
+
+    if (port->flows[0] == flow || port->flows[1] == flow) {
+        return false;
+    }
+    port->flows[1] = port->flows[0];
+    port->flows[0] = flow;
+    return true;
+}
+
+/* Any SYN would make an entry for each port of a scan, so only that of a probe does. */
 static __always_inline void watched_count_attempt(struct __sk_buff *skb, struct watched_work *work,
                                                   __u64 tenure)
 {
-    volatile struct fence_port_counts *port = bpf_map_lookup_elem(&served_ports, &work->key);
-    __u32 tag;
+    bool is_probe = FENCE_IS_PROBE_HOP_LIMIT(work->hop_limit);
+    bool is_udp = work->key.protocol == IPPROTO_UDP;
+    volatile struct fence_port_counts *port =
+        watched_find_port(work, is_probe || is_udp ? &AT_FIRST_ARRIVAL : NULL);
 
-    if (!port || !watched_open_totals(skb, work, port, tenure)) {
+    if (!port) {
         return;
     }
-    __sync_fetch_and_add(&port->total_attempts, 1);
-    if (port->tenure == tenure) {
-        return; /* Known clients matter only until the first answer. */
+    if (is_probe) {
+        port->probe_flow = watched_get_flow(work);
+        return;
     }
-    volatile __u32 *known = watched_find_client(work, &tag);
-    if (known && *known == tag) {
-        port->total_known_attempts++;
+    if (!watched_open_port(work, port, tenure)) {
+        return;
+    }
+    watched_add_to_total(skb, work, &port->total_attempts);
+    port->n_unanswered++;
+    if (is_udp && watched_add_flow(work, port)) {
+        port->n_clients++;
+    }
+    if (!port->is_outgoing || port->n_clients > 0) {
+        watched_report_news();
     }
 }
 
-/* A client has a port of its own. So neither the source port of an outgoing flow, nor a port that a router
- * translates for another host, counts as one that has served. */
+/* A datagram that begins a flow is remembered, so that the reply to it is not taken for a client's. */
 static __always_inline void watched_count_answer(struct __sk_buff *skb, struct watched_work *work,
                                                  __u64 tenure)
 {
-    volatile struct fence_port_counts *port = bpf_map_lookup_elem(&served_ports, &work->key);
-    __u32 tag;
+    bool is_udp = work->key.protocol == IPPROTO_UDP;
+    volatile struct fence_port_counts *port =
+        watched_find_port(work, is_udp ? &AT_FIRST_DEPARTURE : &AT_FIRST_HANDSHAKE);
 
-    if (!port) {
-        bpf_map_update_elem(&served_ports, &work->key, &FIRST_COUNTS, BPF_NOEXIST);
-        port = bpf_map_lookup_elem(&served_ports, &work->key);
-    }
-    if (!port) {
+    if (!port || !watched_open_port(work, port, tenure)) {
         return;
     }
-    if (port->n_clients < FENCE_CLIENTS_MIN && port->client_port != work->client_port &&
-        skb->ingress_ifindex == 0) {
-        port->client_port = work->client_port;
-        port->n_clients++;
-        watched_report_news(port->n_clients == FENCE_CLIENTS_MIN ? FENCE_NEWS_URGENT : FENCE_NEWS_NONE);
-    }
-    if (watched_open_totals(skb, work, port, tenure)) {
-        __sync_fetch_and_add(&port->total_answers, 1);
-    }
-    volatile __u32 *known = watched_find_client(work, &tag);
-    if (known && *known != tag && port->n_clients >= FENCE_CLIENTS_MIN) {
-        *known = tag;
-    }
-    __u64 now_ns = bpf_ktime_get_boot_ns();
-    if (port->tenure == tenure && port->alert_ns == 0 && port->n_refusals == 0 &&
-        now_ns - port->answered_ns < ANSWER_PRECISION_MS * NS_PER_MS) {
-        return;
-    }
-    port->tenure = tenure;
+    watched_add_to_total(skb, work, &port->total_answers);
+    port->n_unanswered = 0;
+    port->n_replies++;
     port->alert_ns = 0;
-    port->n_refusals = 0;
-    port->answered_ns = now_ns;
-}
-
-static __always_inline void watched_count_refusal(volatile struct fence_port_counts *port, __u64 tenure)
-{
-    __u64 now_ns = bpf_ktime_get_boot_ns();
-
-    if (port->n_refusals < FENCE_CLIENTS_MIN &&
-        now_ns - port->answered_ns > FENCE_PORT_MEMORY_MS * NS_PER_MS) {
-        port->n_clients = 0;
+    if (watched_add_flow(work, port) && !is_udp) {
+        port->n_clients++;
     }
-    if (port->n_clients < FENCE_CLIENTS_MIN) {
-        return;
-    }
-    bool is_after_pause = now_ns - port->last_refused_ns > FENCE_REFUSAL_PAUSE_MS * NS_PER_MS;
-    if (port->refusal_tenure != tenure || (port->n_refusals < FENCE_CLIENTS_MIN && is_after_pause)) {
-        port->n_refusals = 0;
-    }
-    if (port->n_refusals == 0) {
-        port->refusal_tenure = tenure;
-        port->first_refused_ns = now_ns;
-    }
-    port->last_refused_ns = now_ns;
-    port->n_refusals++;
-    if (port->n_refusals >= FENCE_CLIENTS_MIN) {
-        watched_report_news(FENCE_NEWS_URGENT);
+    if (port->n_clients > 0) {
+        watched_report_news();
     }
 }
 
@@ -370,16 +376,13 @@ static __always_inline void watched_count_refusal(volatile struct fence_port_cou
 static __always_inline bool watched_handle_refusal(struct __sk_buff *skb, struct watched_work *work,
                                                    volatile struct fence_watched *vip)
 {
-    volatile struct fence_port_counts *port = bpf_map_lookup_elem(&served_ports, &work->key);
+    volatile struct fence_port_counts *port = watched_find_port(work, NULL);
 
-    if (!port) {
+    if (!port || !watched_open_port(work, port, vip->tenure)) {
         return false;
     }
-    if (watched_open_totals(skb, work, port, vip->tenure)) {
-        __sync_fetch_and_add(&port->total_refusals, 1);
-    }
-    watched_count_refusal(port, vip->tenure);
-    if (!vip->has_alerts || port->tenure != vip->tenure) {
+    watched_add_to_total(skb, work, &port->total_refusals);
+    if (!vip->has_alerts || port->n_replies == 0 || (port->is_outgoing && port->n_clients == 0)) {
         return false;
     }
     __u64 alert_ns = vip->alert_ns;

@@ -8,10 +8,7 @@
 
 #include "base/heap.h"
 #include "io/fence/ebpf/private.h"
-#include "io/process/clock.h"
 #include "io/process/handles.h"
-
-#define NS_PER_MS 1000000u
 
 struct fence_alerts
 {
@@ -57,41 +54,22 @@ void fence_release_resets(struct fence *fence, const struct addr *vip)
     (void)bpf_map_update_elem(fence->watched_fd, &key, &entry, BPF_EXIST);
 }
 
-void fence_add_served_port(struct fence *fence, const struct endpoint *at, uint8_t protocol, uint64_t idle_ms)
+void fence_set_learnt_port(const struct fence *fence, const struct endpoint *at, bool is_udp, bool is_learnt)
 {
-    const struct fence_port_key key = {
-        .vip = fence_key_from_addr(&at->addr), .protocol = protocol, .number = htons(at->port)};
-    uint64_t now_ns = clock_ns(CLOCK_BOOTTIME);
-    uint64_t answered_ns = now_ns - MIN(idle_ms * NS_PER_MS, now_ns - 1);
+    const struct fence_port_key key = {.vip = fence_key_from_addr(&at->addr),
+                                       .protocol = is_udp ? IPPROTO_UDP : IPPROTO_TCP,
+                                       .number = htons(at->port)};
     struct fence_port_counts counts = {0};
 
-    (void)bpf_map_lookup_elem(fence->served_ports_fd, &key, &counts); /* The port may be new here. */
-    counts.n_clients = FENCE_CLIENTS_MIN;
-    counts.answered_ns = MAX(counts.answered_ns, answered_ns);
-    /* After a failure, the fence learns the port from its clients. */
-    (void)bpf_map_update_elem(fence->served_ports_fd, &key, &counts, BPF_ANY);
-}
-
-void fence_add_known_clients(struct fence *fence, const uint32_t tags[FENCE_KNOWN_CLIENTS_N])
-{
-    FOR_FIRST(tag, tags, FENCE_KNOWN_CLIENTS_N) {
-        const uint32_t index = FENCE_KNOWN_CLIENT_INDEX(*tag);
-
-        if (*tag != 0) {
-            /* After a failure, the client counts as a stranger. */
-            (void)bpf_map_update_elem(fence->known_clients_fd, &index, tag, BPF_ANY);
-        }
+    if (!is_learnt) {
+        (void)bpf_map_delete_elem(fence->learnt_ports_fd, &key); /* Adding it may have failed. */
+        return;
     }
-}
-
-int fence_read_known_clients(const struct fence *fence, uint32_t ret[FENCE_KNOWN_CLIENTS_N])
-{
-    uint32_t indexes[FENCE_KNOWN_CLIENTS_N];
-    uint32_t n = FENCE_KNOWN_CLIENTS_N;
-    uint32_t next_index;
-
-    int err = bpf_map_lookup_batch(fence->known_clients_fd, NULL, &next_index, indexes, ret, &n, NULL);
-    return err == -ENOENT ? 0 : err; /* ENOENT marks the end of the map. */
+    (void)bpf_map_lookup_elem(fence->new_ports_fd, &key, &counts); /* The port may be new to this node. */
+    counts.is_outgoing = false;
+    if (bpf_map_update_elem(fence->learnt_ports_fd, &key, &counts, BPF_NOEXIST) == 0) {
+        (void)bpf_map_delete_elem(fence->new_ports_fd, &key);
+    }
 }
 
 static uint64_t exchange_value(struct fence *fence, enum fence_lease key, uint64_t value)
@@ -103,9 +81,9 @@ static uint64_t exchange_value(struct fence *fence, enum fence_lease key, uint64
     return __atomic_exchange_n(&fence->lease[key], value, __ATOMIC_ACQ_REL);
 }
 
-enum fence_port_news fence_take_port_news(struct fence *fence)
+bool fence_take_port_news(struct fence *fence)
 {
-    return (enum fence_port_news)exchange_value(fence, FENCE_LEASE_PORT_NEWS, FENCE_NEWS_NONE);
+    return exchange_value(fence, FENCE_LEASE_PORT_NEWS, false) != 0;
 }
 
 struct fence_traffic fence_take_traffic(struct fence *fence, bool is_awaited)
@@ -123,45 +101,47 @@ static struct addr get_address(const struct fence_key *key)
     return vip;
 }
 
-static uint64_t get_age_ms(uint64_t then_ns, uint64_t now_ns)
+/* Reads up to `n` entries of one map. Returns their number, or -errno. */
+static int read_port_map(int fd, uint32_t n, struct fence_port *ret)
 {
-    return then_ns == 0 ? UINT64_MAX : (now_ns - MIN(then_ns, now_ns)) / NS_PER_MS;
-}
-
-int fence_read_ports(const struct fence *fence, struct fence_port ret[FENCE_PORTS_MAX])
-{
-    AUTO_FREE struct fence_port_key *keys = HEAP_NEW(struct fence_port_key, FENCE_PORTS_MAX);
-    AUTO_FREE struct fence_port_counts *counts = HEAP_NEW(struct fence_port_counts, FENCE_PORTS_MAX);
-    uint32_t n = FENCE_PORTS_MAX;
+    AUTO_FREE struct fence_port_key *keys = reallocarray(nullptr, n, sizeof *keys);
+    AUTO_FREE struct fence_port_counts *counts = reallocarray(nullptr, n, sizeof *counts);
     uint32_t next_bucket;
 
-    if (keys == NULL || counts == NULL) {
+    if (keys == nullptr || counts == nullptr) {
         return -ENOMEM;
     }
-    int err = bpf_map_lookup_batch(fence->served_ports_fd, NULL, &next_bucket, keys, counts, &n, NULL);
+    int err = bpf_map_lookup_batch(fd, nullptr, &next_bucket, keys, counts, &n, nullptr);
     if (err < 0 && err != -ENOENT) {
         return err; /* ENOENT marks the end of the map. */
     }
-    uint64_t now_ns = clock_ns(CLOCK_BOOTTIME);
     for (uint32_t i = 0; i < n; i++) {
         ret[i] = (struct fence_port){
             .at = {.addr = get_address(&keys[i].vip), .port = ntohs((uint16_t)keys[i].number)},
-            .protocol = (uint8_t)keys[i].protocol,
-            .has_served = counts[i].n_clients >= FENCE_CLIENTS_MIN,
-            .is_refusing = counts[i].n_refusals >= FENCE_CLIENTS_MIN,
-            .answer_tenure = counts[i].tenure,
-            .refusal_tenure = counts[i].refusal_tenure,
-            .answered_ago_ms = get_age_ms(counts[i].answered_ns, now_ns),
-            .refusing_for_ms = get_age_ms(counts[i].first_refused_ns, now_ns),
-            .refused_ago_ms = get_age_ms(counts[i].last_refused_ns, now_ns),
-            .totals_tenure = counts[i].totals_tenure,
-            .n_attempts = counts[i].total_attempts,
-            .n_known_attempts = counts[i].total_known_attempts,
-            .n_answers = counts[i].total_answers,
-            .n_refusals = counts[i].total_refusals,
-        };
+            .is_udp = keys[i].protocol == IPPROTO_UDP,
+            .counts = counts[i]};
     }
     return (int)n;
+}
+
+int fence_read_ports(const struct fence *fence, size_t n_learnt, struct fence_port **ret)
+{
+    AUTO_FREE struct fence_port *ports = reallocarray(nullptr, n_learnt + FENCE_NEW_PORTS_MAX, sizeof *ports);
+
+    if (ports == nullptr) {
+        return -ENOMEM;
+    }
+    int n_first = n_learnt > 0 ? read_port_map(fence->learnt_ports_fd, (uint32_t)n_learnt, ports) : 0;
+    if (n_first < 0) {
+        return n_first;
+    }
+    int n_second = read_port_map(fence->new_ports_fd, FENCE_NEW_PORTS_MAX, ports + n_first);
+    if (n_second < 0) {
+        return n_second;
+    }
+    *ret = ports;
+    ports = nullptr;
+    return n_first + n_second;
 }
 
 static int report_alert(void *ud, void *record, size_t size)

@@ -2,8 +2,7 @@
 #define VIPD_IO_FENCE_EBPF_WATCHED_H
 
 /* Has the packet fence watch VIPs for refused clients, and receives its alerts (docs/design/early-moves.md).
- * Only the event loop may call these functions, except for fence_read_ports() and
- * fence_read_known_clients(). */
+ * Only the event loop may call these functions, except for fence_read_ports() and fence_set_learnt_port(). */
 
 #include <uv.h>
 
@@ -14,23 +13,12 @@ struct fence_alerts;
 
 typedef void fence_alert_fn(void *ud, const struct addr *vip);
 
-/* What the fence has seen at a port of a VIP. A time is UINT64_MAX if there was no such event. */
+/* What the fence has seen at a port of a VIP. */
 struct fence_port
 {
     struct endpoint at;
-    uint8_t protocol;
-    bool has_served;         /* A server of this host has answered several clients there. */
-    bool is_refusing;        /* It has refused several since its last answer. */
-    uint64_t answer_tenure;  /* as given to fence_watch_vip() before the last answer */
-    uint64_t refusal_tenure; /* the same for the refusals */
-    uint64_t answered_ago_ms;
-    uint64_t refusing_for_ms;
-    uint64_t refused_ago_ms;
-    uint64_t totals_tenure; /* the tenure to which the following totals belong */
-    uint64_t n_attempts;
-    uint64_t n_known_attempts; /* those of known clients, until the first answer */
-    uint64_t n_answers;
-    uint64_t n_refusals;
+    bool is_udp;
+    struct fence_port_counts counts;
 };
 
 /* Whether the watched VIPs have had any IP packets. */
@@ -44,24 +32,18 @@ struct fence_traffic
  * has answered under the same `tenure` also causes alerts. Returns 0 or -errno. */
 NODISCARD int fence_watch_vip(struct fence *fence, const struct addr *vip, uint64_t tenure, bool has_alerts);
 
-/* Lets a port count as one that has served, because it has done so on another node `idle_ms` ago. */
-void fence_add_served_port(struct fence *fence, const struct endpoint *at, uint8_t protocol,
-                           uint64_t idle_ms);
+/* Adds a port to those whose counts no other traffic can displace, or removes it. */
+void fence_set_learnt_port(const struct fence *fence, const struct endpoint *at, bool is_udp, bool is_learnt);
 
-/* Adds the tags that fence_read_known_clients() has returned on another node. */
-void fence_add_known_clients(struct fence *fence, const uint32_t tags[FENCE_KNOWN_CLIENTS_N]);
-
-/* Reads the tags of recently answered clients. An unused element is 0. Returns 0 or -errno. */
-NODISCARD int fence_read_known_clients(const struct fence *fence, uint32_t ret[FENCE_KNOWN_CLIENTS_N]);
-
-/* Returns what has happened at the ports since the last call. */
-enum fence_port_news fence_take_port_news(struct fence *fence);
+/* Returns whether a port has had clients since the last call. */
+bool fence_take_port_news(struct fence *fence);
 
 /* Returns the traffic since the last call, if that had `is_awaited`. Otherwise both members are true. */
 struct fence_traffic fence_take_traffic(struct fence *fence, bool is_awaited);
 
-/* Reads the ports of all VIPs that have been watched. Returns their number, or -errno. */
-NODISCARD int fence_read_ports(const struct fence *fence, struct fence_port ret[FENCE_PORTS_MAX]);
+/* Reads the ports of all VIPs that have been watched, of which `n_learnt` are learnt. Returns their number,
+ * or -errno. The caller frees *ret. */
+NODISCARD int fence_read_ports(const struct fence *fence, size_t n_learnt, struct fence_port **ret);
 
 /* Stops watching the VIP, if it is watched. */
 void fence_unwatch_vip(struct fence *fence, const struct addr *vip);

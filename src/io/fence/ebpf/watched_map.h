@@ -1,7 +1,7 @@
 #ifndef VIPD_IO_FENCE_EBPF_WATCHED_MAP_H
 #define VIPD_IO_FENCE_EBPF_WATCHED_MAP_H
 
-/* The layout of the packet fence's maps `watched`, `served_ports` and `known_clients`, which watched.bpf.h
+/* The layout of the packet fence's maps `watched`, `learnt_ports` and `new_ports`, which watched.bpf.h
  * and watched.c share. */
 
 #include <linux/types.h>
@@ -23,28 +23,12 @@ struct fence_watched
     __u64 has_alerts;  /* Otherwise the programs only count answers and refusals. */
 };
 
-#define FENCE_PORTS_MAX 4096
+#define FENCE_LEARNT_PORTS_MAX (2 * FENCE_VIPS_MAX)
+#define FENCE_NEW_PORTS_MAX 4096
 
-/* A port has served when it has answered this many clients, and it is refusing when it has then refused this
- * many. Until then, a longer pause than FENCE_REFUSAL_PAUSE_MS restarts the count of refusals. */
-#define FENCE_CLIENTS_MIN 3
-#define FENCE_REFUSAL_PAUSE_MS 10000
-
-/* A port that has answered nobody for this long no longer counts as one that has served. */
-#define FENCE_PORT_MEMORY_MS (3600 * 1000)
-
-/* The map `known_clients` has the tags of recently answered clients. A tag is a hash of the client's address,
- * the VIP and its port, and is never 0. A later tag replaces an earlier one at the same index. */
-#define FENCE_KNOWN_CLIENTS_N 128
-#define FENCE_KNOWN_CLIENT_INDEX(tag) (((tag) >> 1) % FENCE_KNOWN_CLIENTS_N)
-
-/* What has happened at the served ports since the daemon last asked. */
-enum fence_port_news
-{
-    FENCE_NEWS_NONE,
-    FENCE_NEWS_COUNTS,
-    FENCE_NEWS_URGENT, /* A port has begun to serve, or a refusing port has refused another client. */
-};
+/* Hosts send with a hop limit of 64, 128 or 255, and no route is long enough to bring that into this range.
+ * So it tells the probes of other nodes (io/net/port_probe.h) from clients. */
+#define FENCE_IS_PROBE_HOP_LIMIT(hop_limit) ((hop_limit) > 160 && (hop_limit) <= 200)
 
 struct fence_port_key
 {
@@ -60,23 +44,23 @@ struct fence_port_key
     };
 };
 
-/* The value for a port from which a VIP has sent an answer. The times are those of CLOCK_BOOTTIME. */
+/* The value for a port. An attempt is a SYN or an incoming UDP datagram, and an answer is a SYN-ACK or an
+ * outgoing one. A flow is a digest of a client's address and port. */
 struct fence_port_counts
 {
-    __u64 tenure;         /* that of the last answer */
-    __u64 alert_ns;       /* the VIP's alert during which the port has refused a client, or 0 */
-    __u64 n_clients;      /* at most FENCE_CLIENTS_MIN */
-    __u64 client_port;    /* that of the last client in `n_clients` */
-    __u64 answered_ns;    /* on this host, or on the one from which the port was inherited */
-    __u64 n_refusals;     /* since the last answer */
-    __u64 refusal_tenure; /* A refusal under another tenure restarts the count. */
-    __u64 first_refused_ns;
-    __u64 last_refused_ns;
+    __u64 is_outgoing; /* The port's first packet was a datagram from this host. */
+    __u64 flows[2];    /* the latest ones */
+    __u64 n_clients;   /* the flows that differed from those two, and that another host has begun */
+    __u64 probe_flow;  /* that of the last probe, whose packets are not counted */
 
-    /* These totals restart with each tenure. An attempt is a SYN or a UDP datagram. */
-    __u64 totals_tenure;
+    /* The remaining members restart with each tenure. */
+    __u64 tenure;
+    __u64 alert_ns;     /* the VIP's alert during which the port has refused a client, or 0 */
+    __u64 n_unanswered; /* the attempts since the last answer */
+    __u64 n_replies;    /* the answers on any interface */
+
+    /* Only the totals are exact. */
     __u64 total_attempts;
-    __u64 total_known_attempts; /* those of known clients */
     __u64 total_answers;
     __u64 total_refusals;
 };

@@ -1,16 +1,13 @@
 /* Exchanges the reports about clients. See client_reports.h. */
 
-#include "daemon/checks/client_reports.h"
+#include "daemon/ports/client_reports.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "daemon/cluster/forward.h"
-#include "io/fence/ebpf/watched.h"
 
-#define REPORT_ARENA_BYTES ((size_t)2 << 20)
-
-static_assert(KNOWN_CLIENTS_N == FENCE_KNOWN_CLIENTS_N, "a report has all tags of the fence");
+#define REPORT_ARENA_BYTES ((size_t)8 << 20)
 
 struct stored_report
 {
@@ -64,7 +61,7 @@ static struct clients_report *renew_report(struct client_reports *reports, uint6
     return &stored->report;
 }
 
-void client_reports_publish(struct client_reports *reports, const struct clients_report *own, bool is_urgent)
+void client_reports_publish(struct client_reports *reports, const struct clients_report *own)
 {
     const struct context *context = reports->context;
     struct clients_report *stored = renew_report(reports, context->self);
@@ -72,8 +69,7 @@ void client_reports_publish(struct client_reports *reports, const struct clients
     if (stored == NULL || (own->n_ports | stored->n_ports) == 0) {
         return;
     }
-    bool is_for_all =
-        is_urgent || own->n_ports != stored->n_ports || daemon_now_ms() >= reports->next_broadcast_ms;
+    bool is_for_all = own->n_ports != stored->n_ports || daemon_now_ms() >= reports->next_broadcast_ms;
     memcpy(stored, own, offsetof(struct clients_report, ports) + own->n_ports * sizeof own->ports[0]);
     if (is_for_all) {
         reports->next_broadcast_ms = daemon_now_ms() + CLIENT_REPORT_INTERVAL_MS;
@@ -107,24 +103,18 @@ const struct clients_report *client_reports_get(const struct client_reports *rep
     return &stored->report;
 }
 
-uint64_t client_reports_get_time_ms(const struct client_reports *reports, int node)
+uint64_t client_reports_get_answer_time_ms(const struct client_reports *reports, int node,
+                                           const struct endpoint *at, bool is_udp)
 {
-    return reports->stored[node] != NULL ? reports->stored[node]->at_ms : 0;
-}
+    const struct served_port *ports;
+    unsigned n_ports = clients_report_find_ports(client_reports_get(reports, node), &at->addr, &ports);
 
-void client_reports_inherit_ports(const struct client_reports *reports, const struct addr *vip,
-                                  struct fence *fence)
-{
-    FOR_OTHERS(node, member, reports->context) {
-        const struct served_port *ports;
-        unsigned n_ports = clients_report_find_ports(client_reports_get(reports, node), vip, &ports);
+    FOR_FIRST(port, ports, n_ports) {
+        uint64_t reported_ms = reports->stored[node]->at_ms;
 
-        FOR_FIRST(port, ports, n_ports) {
-            uint64_t idle_ms = port->idle_ms + daemon_now_ms() - client_reports_get_time_ms(reports, node);
-
-            if (idle_ms < FENCE_PORT_MEMORY_MS) {
-                fence_add_served_port(fence, &port->at, port->is_udp ? IPPROTO_UDP : IPPROTO_TCP, idle_ms);
-            }
+        if (port->at.port == at->port && port->is_udp == is_udp && port->idle_ms < UINT32_MAX) {
+            return reported_ms - MIN(port->idle_ms, reported_ms);
         }
     }
+    return 0;
 }

@@ -1,0 +1,29 @@
+#ifndef VIPD_DAEMON_PORTS_PORT_PROBES_H
+#define VIPD_DAEMON_PORTS_PORT_PROBES_H
+
+/* Asks other nodes to probe this node's ports, at its own addresses and at its VIPs, and keeps the results.
+ */
+
+#include "daemon/cluster/members.h"
+#include "daemon/context.h"
+#include "daemon/ports/port_list.h"
+
+/* A node is probed at this many combinations of own address and port. Further ones have no such probe. */
+constexpr size_t NODE_PORTS_MAX = 64;
+
+struct port_probes;
+
+struct port_probes *port_probes_new(const struct context *context, const struct members *members);
+void port_probes_free(struct port_probes *probes);
+
+/* Adds the results that the entry shares with other VIPs to `sample`. */
+void port_probes_fill_sample(const struct port_probes *probes, const struct port_entry *entry,
+                             struct port_sample *sample);
+
+/* Asks for the probes that are due, as far as the limits allow. Returns whether a VIP still waits for one. */
+bool port_probes_ask(struct port_probes *probes, const struct port_list *list);
+
+/* Stores the arguments of a "ports.probed". Returns whether the result can change a verdict. */
+bool port_probes_receive(struct port_probes *probes, const struct port_list *list, const struct value *args);
+
+#endif
