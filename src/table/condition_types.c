@@ -701,7 +701,7 @@ const struct condition_type CONDITION_TYPES[] = {
     [CONDITION_PORT_DEAD] = {
         .code = "clients-refused",
         .in[VIEW_MOVE] = {"the server on {node} stopped listening, and clients were refused"},
-        .in[VIEW_SERVING] = {"its clients are refused, because no server on {node} listens at {detail} any more",
+        .in[VIEW_SERVING] = {"its clients get no answer on {node} at {detail}",
                              .code = "vip-not-serving"},
         .problem = {.command = "ss -tulnp  # on {node}"},
     },

@@ -67,6 +67,10 @@ static struct value *because(const struct api_call *call, int slot, const struct
         return value_format(call->arena, "%s (if its data is right: vipctl vip move %s --to %s)", condition_get_message(candidate->step, VIEW_PLACEMENT),
                             vip->name, table->nodes[candidate->node].name);
     }
+    const struct learnt_port *port = candidate->step == CONDITION_PORT_DEAD ? api_find_port_lost_by_move(table, slot, candidate->node) : NULL;
+    if (port != NULL) {
+        return value_format(call->arena, "port %s fails: %s", api_format_port(call, port), port_sign_describe(learnt_port_get_sign(port, candidate->node)));
+    }
     char name[DEV_SIZE];
     if ((candidate->step == CONDITION_TRACKED_INTERFACE_DOWN || candidate->step == CONDITION_TRACKED_INTERFACE_UNKNOWN) &&
         track_find_down_interface(table, vip, candidate->node, candidate->step == CONDITION_TRACKED_INTERFACE_DOWN, name)) {

@@ -195,7 +195,7 @@ struct value *api_make_vip_row(const struct api_call *call, int slot)
     enum reached reached = api_get_vip_reachability(call, slot, state, why);
     api_put_reachability(call, row, reached);
     api_put_serving(call, row, slot, state == VIP_HELD);
-    api_put_clients(call, row, slot);
+    api_put_clients(call, row, slot, state == VIP_HELD);
     if (state == VIP_HELD) {
         value_fill(call->arena, row, "unit_state %s?", api_describe_units_state(call, slot));
     }

@@ -2,31 +2,61 @@
 
 #include "api/vip/clients.h"
 
+#include <netinet/in.h>
+
 #include "api/problems/inventory.h"
 #include "api/request/call.h"
-#include "table/vip/dead_ports.h"
+#include "table/vip/open_ports.h"
+#include "table/vip/vip_texts.h"
 
-void api_put_clients(const struct api_call *call, struct value *row, int slot)
+unsigned api_find_served_ports(const struct api_call *call, int node, int slot,
+                               const struct served_port **ret)
+{
+    const struct api_daemon *daemon = call->daemon;
+    const struct clients_report *report = nullptr;
+
+    if (daemon->get_clients_report != nullptr) {
+        report = daemon->get_clients_report(daemon->client_reports, node);
+    }
+    return clients_report_find_ports(report, &call->table->vips[slot].address.addr, ret);
+}
+
+static struct value *make_port_row(const struct api_call *call, const struct vip *vip,
+                                   const struct served_port *port)
+{
+    const struct served_port counts = port->moved == vip->moved ? *port : (struct served_port){};
+    struct value *row = value_row(
+        call->arena, "protocol %s, port %u, attempts %ju, answers %ju, refusals %ju",
+        port->is_udp ? "udp" : "tcp", port->at.port, counts.n_attempts, counts.n_answers, counts.n_refusals);
+
+    return value_fill(call->arena, row, "recent_attempts %ju, recent_answers %ju, recent_refusals %ju",
+                      counts.n_recent_attempts, counts.n_recent_answers, counts.n_recent_refusals);
+}
+
+/* Returns the rows, or nil if the holder cannot see the VIP's clients. */
+static struct value *list_ports(const struct api_call *call, int slot)
 {
     const struct vip *vip = &call->table->vips[slot];
-    const struct api_daemon *daemon = call->daemon;
+    const char *open = table_get_vip_string(call->table, vip, VIP_SET_PORTS);
     const struct served_port *ports;
+    unsigned n_ports = api_find_served_ports(call, vip->owner, slot, &ports);
 
-    if (vip->owner == SLOT_NONE || daemon->get_clients_report == NULL ||
-        !dead_ports_apply_to_vip(call->table, slot) || api_node_lacks_ebpf(call, vip->owner)) {
-        value_put(call->arena, row, "clients", value_nil(call->arena));
-        return;
+    if (api_node_lacks_ebpf(call, vip->owner) ||
+        (n_ports == 0 && table_service_of_vip(call->table, slot) != nullptr)) {
+        return value_nil(call->arena);
     }
-    unsigned n_ports = clients_report_find_ports(
-        daemon->get_clients_report(daemon->client_reports, vip->owner), &vip->address.addr, &ports);
     struct value *rows = value_array(call->arena);
     FOR_FIRST(port, ports, n_ports) {
-        const struct served_port counts = port->moved == vip->moved ? *port : (struct served_port){0};
-
-        value_push(call->arena, rows,
-                   value_row(call->arena, "protocol %s, port %u, attempts %ju, answers %ju, refusals %ju",
-                             port->is_udp ? "udp" : "tcp", port->at.port, counts.n_attempts, counts.n_answers,
-                             counts.n_refusals));
+        /* The fence drops the clients of a closed port before it counts them. */
+        if (open[0] == '\0' ||
+            open_ports_contain(open, port->is_udp ? IPPROTO_UDP : IPPROTO_TCP, port->at.port)) {
+            value_push(call->arena, rows, make_port_row(call, vip, port));
+        }
     }
-    value_put(call->arena, row, "clients", rows);
+    return rows;
+}
+
+void api_put_clients(const struct api_call *call, struct value *row, int slot, bool is_held)
+{
+    value_put(call->arena, row, "clients", is_held ? list_ports(call, slot) : value_nil(call->arena));
 }

@@ -6,9 +6,9 @@
 #include "api/request/link_holder.h"
 #include "api/service/service_report.h"
 #include "api/vip/bgp.h"
+#include "api/vip/clients.h"
 #include "api/vip/service_log.h"
 #include "table/bgp.h"
-#include "table/vip/dead_ports.h"
 #include "table/service/service_pool.h"
 #include "table/vip/serving.h"
 #include "table/vip/units.h"
@@ -144,6 +144,23 @@ static int find_own_failing_check(const struct api_call *call, int slot)
     return __builtin_ctzll(checks);
 }
 
+static bool find_own_outage_of_port(const struct api_call *call, int slot, int self, struct condition *ret)
+{
+    struct condition fault = {.kind = CONDITION_PORT_DEAD, .node = self, .vip = slot};
+    const struct served_port *ports;
+    unsigned n_ports = api_find_served_ports(call, self, slot, &ports);
+    bool has_outage = false;
+
+    FOR_FIRST(port, ports, n_ports) {
+        has_outage |= port->impact == PORT_IMPACT_OUTAGE;
+        serving_add_failing_port(&fault, port->is_udp, port->at.port, port->sign);
+    }
+    if (has_outage) {
+        *ret = fault;
+    }
+    return has_outage;
+}
+
 /* Without a quorum, no result of a check or a unit, and no state of an interface or a BGP session, reaches
  * the table. */
 static bool find_own_fault(const struct api_call *call, int slot, int self, struct condition *ret)
@@ -168,10 +185,7 @@ static bool find_own_fault(const struct api_call *call, int slot, int self, stru
         *ret = (struct condition){.kind = CONDITION_NO_BGP_ROUTER, .node = self, .vip = slot};
         return true;
     }
-    const struct dead_port *port =
-        dead_ports_find_current(&core_report(get_holding_core(call))->faults.dead_ports, table, slot);
-    if (port != NULL) {
-        *ret = dead_port_to_condition(port, self);
+    if (find_own_outage_of_port(call, slot, self, ret)) {
         return true;
     }
     return find_reported_fault(call, slot, has_only_failing_backends, CONDITION_BACKENDS_FAIL, ret);

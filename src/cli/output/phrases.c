@@ -165,8 +165,13 @@ const char *phrase_for_clients(const struct vipd_value *vip, char buf[TEXT_SIZE]
     struct buffer out = buffer_from_array(buf, TEXT_SIZE);
 
     FOR_EACH(port, vipd_get(vip, "clients")) {
-        buffer_print(&out, "%s%ju/%s: %ju of %ju answered", out.used > 0 ? "; " : "", get_uint(port, "port"),
-                     get_text(port, "protocol"), get_uint(port, "answers"), get_uint(port, "attempts"));
+        buffer_print(&out, "%s%ju/%s: %ju of %ju", out.used > 0 ? ", " : "", get_uint(port, "port"),
+                     get_text(port, "protocol"), get_uint(port, "recent_answers"),
+                     get_uint(port, "recent_attempts"));
     }
-    return out.used > 0 ? buf : NULL;
+    if (out.used == 0) {
+        return NULL;
+    }
+    buffer_append(&out, " answered in the last minute");
+    return buf;
 }

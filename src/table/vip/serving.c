@@ -2,10 +2,11 @@
 
 #include "table/vip/serving.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "table/bgp.h"
-#include "table/vip/dead_ports.h"
+#include "table/vip/readiness.h"
 #include "table/vip/refusal.h"
 #include "table/service/service_pool.h"
 #include "table/vip/track.h"
@@ -15,7 +16,6 @@ struct fault
 {
     enum condition_kind kind;
     const char *detail;
-    const struct dead_port *port; /* the one that refuses clients, or NULL */
     bool is_role;
 };
 
@@ -76,6 +76,40 @@ const char *serving_find_lost_tracked_link(const struct table *table, const stru
     return track_find_down_in_report(table, vip, tracked, n_tracked);
 }
 
+static bool has_outage_of_port(const struct table *table, const struct vip *vip)
+{
+    const struct learnt_port *ports;
+    unsigned n_ports = readiness_get_ports(table, (int)(vip - table->vips), &ports);
+
+    FOR_FIRST(port, ports, n_ports) {
+        if (port->impact == PORT_IMPACT_OUTAGE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void serving_add_failing_port(struct condition *fault, bool is_udp, uint16_t number, enum port_sign sign)
+{
+    size_t used = strlen(fault->detail);
+
+    if (port_sign_get_state(sign) == PORT_FAILS) {
+        /* A list that is too long may be cut off. */
+        (void)snprintf(fault->detail + used, sizeof fault->detail - used, "%sport %u/%s (%s)",
+                       used > 0 ? ", " : "", number, is_udp ? "udp" : "tcp", port_sign_describe(sign));
+    }
+}
+
+static void add_failing_ports(const struct table *table, struct condition *fault)
+{
+    const struct learnt_port *ports;
+    unsigned n_ports = readiness_get_ports(table, fault->vip, &ports);
+
+    FOR_FIRST(port, ports, n_ports) {
+        serving_add_failing_port(fault, port->is_udp, port->number, learnt_port_get_sign(port, fault->node));
+    }
+}
+
 static struct fault find_fault_on_owner(const struct table *table, const struct vip *vip)
 {
     if (vip->owner == SLOT_NONE) {
@@ -101,10 +135,8 @@ static struct fault find_fault_on_owner(const struct table *table, const struct 
         return (struct fault){.kind = CONDITION_NO_BGP_ROUTER, .detail = ""};
     }
     const struct fault fault = find_fault_of_weighted_checks(table, vip);
-    const struct dead_port *port =
-        dead_ports_find_current(&owner->faults.dead_ports, table, (int)(vip - table->vips));
-    if (fault.kind == CONDITION_NONE && port != NULL) {
-        return (struct fault){.kind = CONDITION_PORT_DEAD, .port = port};
+    if (fault.kind == CONDITION_NONE && has_outage_of_port(table, vip)) {
+        return (struct fault){.kind = CONDITION_PORT_DEAD, .detail = ""};
     }
     return fault;
 }
@@ -157,11 +189,10 @@ bool serving_find_condition(const struct table *table, int slot, struct conditio
     if (fault.kind == CONDITION_NONE) {
         return false;
     }
-    if (fault.port != NULL) {
-        *ret = dead_port_to_condition(fault.port, vip->owner);
-    } else {
-        *ret = (struct condition){.kind = fault.kind, .node = vip->owner, .vip = slot};
-        TEXT_COPY(ret->detail, fault.detail);
+    *ret = (struct condition){.kind = fault.kind, .node = vip->owner, .vip = slot};
+    TEXT_COPY(ret->detail, fault.detail);
+    if (fault.kind == CONDITION_PORT_DEAD) {
+        add_failing_ports(table, ret);
     }
     ret->since_ms = vip->unserved_since_ms;
     return true;

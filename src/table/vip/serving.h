@@ -19,6 +19,9 @@
  * condition, which VIEW_SERVING shows. */
 bool serving_find_condition(const struct table *table, int slot, struct condition *ret);
 
+/* Names a port and its sign in the detail of a CONDITION_PORT_DEAD, if the sign is a failure. */
+void serving_add_failing_port(struct condition *fault, bool is_udp, uint16_t number, enum port_sign sign);
+
 /* Returns whether that condition also arises for some seconds in normal operation: a role may be moving to
  * another server, and a BGP session or a unit that has crashed may be restarting. */
 bool serving_fault_needs_long_grace(const struct table *table, int slot);

@@ -1,6 +1,7 @@
 /* Tests how the API reports the verdicts on ports. api_story.h has the cluster, in which c holds the VIP web,
  * and api_reports.h has the columns of a row. */
 
+#include "api/vip/clients.h"
 #include "api/vip/port_failures.h"
 #include "api_reports.h"
 
@@ -34,6 +35,9 @@ static const struct report_case CASES[] = {
     {"the holder fails one of its ports", ALL_WORK "refuse_clients c some; wait 5s", .causes = "port-failing",
      .notification = WARNING_OF("c"),
      .replies = {{"status", {"outages=0 *survives=true", "!every VIP is served"}}}},
+    {"the holder fails its only port", ALL_WORK "refuse_clients c all; wait 12s", .causes = "vip-not-serving port-failing",
+     .problems = {"VIP web *on c *80/tcp"}, .notification = "critical: [prod] VIP web is held, but is not serving its clients, and 1 more",
+     .replies = {{"status", {"outages=1", "cause=port-failing duplicate=true"}}}},
     {"a retired port", ALL_WORK "limit bc web; judge_port bc no-socket; wait 5s", .causes = "port-failing port-failing",
      .notification = WARNING_OF("b") ", and 1 more",
      .replies = {{"status", {"outages=0 *survives=true"}}}},
@@ -130,11 +134,38 @@ static void the_metric_has_only_this_nodes_known_verdicts(void **state)
     story_close(&story);
 }
 
+static const struct clients_report *get_report(const struct client_reports *reports, int node)
+{
+    return (const struct clients_report *)reports;
+}
+
+static void counts_are_shown_only_for_open_ports_of_a_held_vip(void **state)
+{
+    static struct clients_report report = {.n_ports = 1};
+    struct story story = {};
+
+    story_open(&story);
+    const struct vip *web = &story.cluster->table->vips[story_find_web(&story)];
+    report.ports[0] = (struct served_port){
+        .at = {.addr = web->address.addr, .port = 80}, .moved = web->moved, .n_recent_attempts = 7};
+    story.cluster->daemon.client_reports = (const struct client_reports *)&report;
+    story.cluster->daemon.get_clients_report = get_report;
+
+    const struct value *clients = value_get(report_ask(&story, "vip.show name web"), "clients");
+    assert_int_equal(value_get_int(value_first(clients), "recent_attempts", 0), 7);
+    assert_int_equal(set(story.bench, "web", "ports*", "443", NULL), CONTROL_DONE);
+    assert_int_equal(value_get(report_ask(&story, "vip.show name web"), "clients")->n, 0);
+    story_tell(&story, "limit c web; kill c");
+    assert_true(value_is(value_get(report_ask(&story, "vip.show name web"), "clients"), VALUE_NIL));
+    story_close(&story);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_fault_of_many_vips_is_one_problem_and_one_alert),
         cmocka_unit_test(the_problems_of_many_ports_are_limited),
+        cmocka_unit_test(counts_are_shown_only_for_open_ports_of_a_held_vip),
         cmocka_unit_test(the_metric_has_only_this_nodes_known_verdicts),
     };
 
