@@ -126,7 +126,7 @@ static bool ask_node(const struct port_probes *probes, uint64_t probers, struct 
     if (request->asked_ms != 0 && !request->was_answered) {
         request->turn++;
     }
-    for (unsigned n_skipped = request->turn % __builtin_stdc_count_ones(probers); n_skipped > 0;
+    for (unsigned n_skipped = request->turn % (unsigned)__builtin_popcountll(probers); n_skipped > 0;
          n_skipped--) {
         (void)bits_pop_lowest(&probers);
     }

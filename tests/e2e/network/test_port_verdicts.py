@@ -260,7 +260,8 @@ def test_a_scan_a_banned_host_and_a_firewall_that_admits_only_clients_are_harmle
         ip_batch([f"addr add {STRANGER}/16 dev eth0"], client)
         for node in site.cluster:
             site.start_server(node, OTHER_PORT, "0.0.0.0")
-            load_rules(node.netns, f"table ip host {{ chain nat {{ type nat hook prerouting priority 0; tcp dport {PORT} redirect to :{OTHER_PORT}; }}; }}")
+            redirect = f"type nat hook prerouting priority 0; tcp dport {PORT} redirect to :{OTHER_PORT};"
+            load_rules(node.netns, f"table ip host {{ chain nat {{ {redirect} }}; }}")
         learn(site, site.ask, PORT)
 
         def scan():
@@ -306,8 +307,8 @@ def test_passive_ftp_and_outgoing_flows_have_no_ports():
 
         def make_command(directory):
             directory.chmod(0o555)
-            options = ["listen=YES", "anonymous_enable=YES", "ftp_username=nobody", f"anon_root={directory}", f"secure_chroot_dir={directory}",
-                       "pasv_min_port=30000", "pasv_max_port=30002", "seccomp_sandbox=NO", "isolate_network=NO"]  # fmt: skip
+            options = ["listen=YES", "anonymous_enable=YES", "ftp_username=nobody", f"anon_root={directory}", "isolate_network=NO",
+                       f"secure_chroot_dir={directory}", "pasv_min_port=30000", "pasv_max_port=30002", "seccomp_sandbox=NO"]  # fmt: skip
             return ["vsftpd", *[f"-o{option}" for option in options]]
 
         def list_files():
