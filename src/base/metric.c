@@ -78,7 +78,8 @@ static const struct metric METRICS[] = {
      * move](status.md#reasons-for-a-vips-last-move). */
     [METRIC_MOVES_TOTAL] = {"moves_total", "counter", "reason",
         "Moves by reason."},
-    /** The new owner records it. New and disabled VIPs are not counted. */
+    /** The new owner records it, or the leader if the new owner is no voter. New and disabled VIPs are not
+     * counted. */
     [METRIC_OUTAGE_SECONDS] = {"outage_seconds", "histogram", "",
         "How long a VIP was not held by any node, from the old owner's last heartbeat or its release of the "
         "VIP."},

@@ -161,7 +161,6 @@ static void table_changed(struct core *core, time_ns now, struct actions *action
     dry_run_table_changed(core);
     health_table_changed(core);
     stages_table_changed(core, now);
-    outage_table_changed(core, now);
     voter_table_changed(core, now, actions);
 }
 

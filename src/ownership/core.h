@@ -237,8 +237,6 @@ struct core_stages
     uint32_t held_ms;  /* a move: until the new owner held it */
 };
 void core_stages(const struct core *core, uint64_t number, struct core_stages *ret);
-/* How long the VIPs that this node took had been without a holder. */
-const struct histogram *core_get_outage_histogram(const struct core *core);
 
 /* This node's interface that carries the VIP, by its latest EV_LINKS; NULL = none. */
 const struct link *core_link_for(const struct core *core, int vip);
@@ -276,6 +274,8 @@ bool core_still_has(const struct core *core, int vip, time_ns now);
 bool core_runs_check(const struct core *core, int check);
 /* What this node makes of it, damped. */
 enum damping_verdict core_own_check(const struct core *core, int check);
+/* Returns the checks that work again on this node, and fail only because of their hold-down. Role checks are left out. */
+uint64_t core_get_recovered_checks(const struct core *core);
 /* Returns whether the current heartbeats of another node say that the check passes there. */
 bool core_check_passes_elsewhere(const struct core *core, int check, time_ns now);
 

@@ -458,6 +458,7 @@ struct core
     {
         time_ns gate;                /* what the kernel was told */
         bool running;                /* lease is running: for the log */
+        time_ns lease_ended_at;      /* 0 while the lease is running, and before the first one */
         uint64_t adopted[VIPS_MAX];  /* by VIP slot: the move under which an earlier run held it; 0 = none */
         time_ns adopt_by;            /* what an earlier run left is kept until then (N4); 0 = not */
         uint64_t present[BIT_WORDS]; /* VIP slots whose address is in the kernel, or may be there at any moment: */
@@ -660,16 +661,6 @@ struct core
     {
         time_ns until[CHECKS_MAX];    /* This node doubts a check that has recovered until then. */
     } doubt;
-
-    struct /* outage.c */
-    {
-        uint64_t seen;             /* events of the history */
-        uint64_t moved[VIPS_MAX];  /* the VIP's last move */
-        time_ns since[VIPS_MAX];   /* when it lost its holder, if this node is to take it; 0: it never had one, or it is not known */
-        time_ns silent[NODES_MAX]; /* the last word of a fenced node */
-        time_ns lost;              /* when this node's lease ended; 0: it is running */
-        struct histogram lasted;
-    } outage;
 
     /* ---------------------------------------------------------------- Written by pair/ */
 

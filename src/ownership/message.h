@@ -141,6 +141,7 @@ struct heartbeat
     uint64_t checks;       /* the checks_index of its own table ... */
     uint64_t passing;      /* ... and the sets of those checks that pass and fail on it */
     uint64_t failing;
+    uint64_t recovered;    /* the failing checks that work again, and wait for the end of their hold-down */
     uint64_t replicas;     /* the failing role checks that say `replica` */
     uint64_t unknown;      /* those that say `unknown` */
     uint32_t writing_ms;   /* age of the oldest write that its Raft waits for; 0 = it waits for none */

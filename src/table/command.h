@@ -406,6 +406,7 @@ struct command
             bool no_majority;          /* that was the reason */
             bool was_held;             /* The VIPs had holders, but were not serving (since format 9). */
             bool lacks_report;         /* An absent node may have served the VIPs (since format 9). */
+            bool is_ordinary;          /* It was no longer than a failover or a move may take (since format 11). */
             uint32_t n_vips;
             const uint16_t *vips;      /* slots */
         } outage;
@@ -440,6 +441,7 @@ struct command
             uint64_t id;
             uint64_t checks;           /* the table's checks_index that the sets are about (L0) */
             uint64_t passing, failing; /* sets of checks; those in neither are not known */
+            uint64_t recovered;        /* the failing checks that only wait for the end of their hold-down, since format 11 */
             uint64_t replicas, unknown; /* the failing role checks with these answers, since format 11 */
         } health;
         struct

@@ -30,8 +30,12 @@
  * - The keys `number` and `pending` of `notify.report`, with which nodes take turns (notifications.md).
  * - The learnt ports with the nodes' verdicts (readiness.md), `COMMAND_PORTS`, and `ignore-ports` for VIPs. Drains, pins and
  *   moves record whether they were forced, and a VIP has the origin of its planned move.
+ * - The members of an outage, ordinary outages, and the gap of a failover (serving.md).
+ * - The checks that fail only because of their hold-down, in heartbeats, `COMMAND_HEALTH` and checks.
  */
 
+#define OUTAGE_MEMBERS_FORMAT 11 /* An outage only counts its VIPs, and an ordinary one is not recorded. */
+#define RECOVERED_CHECKS_FORMAT 11 /* The hold-down of a check counts as a fault of its VIPs. */
 #define PAUSE_FORMAT 11 /* No VIP is paused. */
 #define READINESS_FORMAT 11 /* The table has no learnt ports. */
 #define ROLE_ANSWERS_FORMAT 11 /* A role check only passes or fails, and no former primary is barred. */

@@ -9,6 +9,7 @@
 
 #include "table/format.h"
 #include "table/history.h"
+#include "table/outage_members.h"
 
 #include <string.h>
 
@@ -147,7 +148,7 @@ bool history_entry_may_mention_name(const struct table *table, uint64_t entry, c
     const struct history *stored = history_get_entry(table, entry);
     uint64_t begin = stored->names_at % HISTORY_NAMES_BYTES;
 
-    if (streq(stored->subject, name)) {
+    if (streq(stored->subject, name) || stored->kind == HISTORY_OUTAGE) {
         return true;
     }
     if (begin + stored->names_len > HISTORY_NAMES_BYTES) {
@@ -244,6 +245,9 @@ static bool validate_packed_events(const struct table *table, const struct histo
     uint64_t end = offset + entry->names_len;
     struct history_event event;
 
+    if (entry->kind == HISTORY_OUTAGE) {
+        return outage_members_are_valid(table, entry);
+    }
     for (uint32_t i = 0; i < entry->n_names; i++) {
         if (end - offset < PACKED_MIN_BYTES) {
             return false;

@@ -129,10 +129,12 @@ struct history
     bool no_majority;        /* ... and whether that was the reason */
     bool includes_takeover;  /* A person took over during the outage. Before that, absent nodes may have served. */
     bool lacks_report;       /* A node that may have served the VIPs without a quorum had not returned by the end. */
+    bool is_ordinary;        /* The outage was no longer than a failover or a move may take. Since format 11, like the next. */
+    uint32_t gap_ms;         /* of a failover: how long the VIP of its first event was not served, or 0 if that is not known */
     uint64_t number;         /* of its first event; table/history.h says how to read the others */
     uint32_t n_names;        /* events besides that: the same done to other VIPs by the same command ... */
     uint32_t names_len;      /* ... which are in history_names, */
-    uint64_t names_at;       /* from here on */
+    uint64_t names_at;       /* from here on. An outage has its members there (table/outage_members.h). */
 };
 
 /* Whether an entry has a text beside its subject, in history_was. */

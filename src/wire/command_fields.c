@@ -219,7 +219,8 @@ static FIELDS(OUTAGE,
     BOOL(command, outage.no_majority),
     POINTER(command, outage.vips, outage.n_vips, VIPS_MAX, VIP_SLOT_FIELDS),
     BOOL(command, outage.was_held, .since = 9),
-    BOOL(command, outage.lacks_report, .since = 9));
+    BOOL(command, outage.lacks_report, .since = 9),
+    BOOL(command, outage.is_ordinary, .since = OUTAGE_MEMBERS_FORMAT));
 
 static FIELDS(SERVING,
     UINT_UPTO(command, serving.change, SERVING_CHANGES_N - 1),
@@ -241,6 +242,7 @@ static FIELDS(HEALTH,
     UINT(command, health.checks),
     UINT(command, health.passing),
     UINT(command, health.failing),
+    UINT(command, health.recovered, .since = RECOVERED_CHECKS_FORMAT),
     UINT(command, health.replicas, .since = ROLE_ANSWERS_FORMAT),
     UINT(command, health.unknown, .since = ROLE_ANSWERS_FORMAT));
 

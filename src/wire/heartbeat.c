@@ -129,6 +129,7 @@ static const struct field HEARTBEAT[] = {
     UINT(heartbeat, stopped.index),
     PART(heartbeat, stateless, STATELESS_REPORT),
     UINT(heartbeat, trial_index),
+    UINT(heartbeat, recovered, .since = RECOVERED_CHECKS_FORMAT),
     UINT(heartbeat, replicas, .since = ROLE_ANSWERS_FORMAT),
     UINT(heartbeat, unknown, .since = ROLE_ANSWERS_FORMAT),
 #if VIPD_PRETEND_FORMAT

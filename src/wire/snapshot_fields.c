@@ -160,6 +160,7 @@ FIELDS(SNAPSHOT_CHECK,
     UINT(check, bar.primary, .since = ROLE_ANSWERS_FORMAT),
     UINT(check, bar.retired, .since = ROLE_ANSWERS_FORMAT),
     UINT(check, bar.known_replicas, .since = ROLE_ANSWERS_FORMAT),
+    UINT(check, recovered, .since = RECOVERED_CHECKS_FORMAT),
     UINT(check, replicas, .since = ROLE_ANSWERS_FORMAT),
     UINT(check, unknown, .since = ROLE_ANSWERS_FORMAT),
     BOOL(check, is_unproven, .since = UNPROVEN_CHECKS_FORMAT));
@@ -233,7 +234,9 @@ FIELDS(SNAPSHOT_HISTORY,
     BOOL(history, no_majority, .since = 3),
     PART(history, cause, CAUSE_FIELDS, .since = 7),
     BOOL(history, includes_takeover, .since = 9),
-    BOOL(history, lacks_report, .since = 9));
+    BOOL(history, lacks_report, .since = 9),
+    BOOL(history, is_ordinary, .since = OUTAGE_MEMBERS_FORMAT),
+    UINT(history, gap_ms, .since = OUTAGE_MEMBERS_FORMAT));
 
 FIELDS(SNAPSHOT_HISTORY_NAMES,
     UINT(history, n_names, .since = 2),

@@ -10,6 +10,7 @@
 #include "api/service/service.h"
 #include "api/vip/bgp.h"
 #include "api/vip/readiness_rows.h"
+#include "api/vip/service_log.h"
 #include "base/metric.h"
 #include "ownership/core.h"
 #include "table/history.h"
@@ -48,7 +49,7 @@ void api_count_history_events(struct api_metrics *metrics, const struct table *t
             metrics->moves[entry->reason]++;
         } else if (entry->kind == HISTORY_FENCE && proposed_here && event.to != SLOT_NONE) {
             count_node_fencing(metrics, table, event.to);
-        } else if (history_is_outage_of_held_vips(entry) && proposed_here) {
+        } else if (history_is_outage_of_held_vips(entry) && !entry->is_ordinary && proposed_here) {
             histogram_add_sample(&metrics->not_serving, (uint64_t)entry->took_ms * 1000);
         }
     }
@@ -141,7 +142,8 @@ static void add_cluster_metrics(struct metrics_writer *writer, const struct api_
     }
     add_single_metric(writer, METRIC_ELECTIONS_TOTAL, metrics->elections);
     add_single_metric(writer, METRIC_LEASES_LOST_TOTAL, metrics->leases_lost);
-    add_histogram(writer, METRIC_OUTAGE_SECONDS, core_get_outage_histogram(writer->call->core));
+    add_histogram(writer, METRIC_OUTAGE_SECONDS,
+                  service_log_get_unheld_times(writer->call->daemon->service_log));
     add_histogram(writer, METRIC_NOT_SERVING_SECONDS, &metrics->not_serving);
     add_histogram(writer, METRIC_LOOP_DELAY_SECONDS, &metrics->delays);
     add_histogram(writer, METRIC_LOOP_WORK_SECONDS, &metrics->work);

@@ -18,6 +18,7 @@
 #include "api/request/vip_cause.h"
 #include "api/vip/check.h"
 #include "api/vip/clients.h"
+#include "api/vip/served.h"
 #include "api/vip/service_log.h"
 #include "api/vip/serving.h"
 #include "base/buffer.h"
@@ -65,6 +66,9 @@ int64_t api_get_vip_state_start_ms(const struct api_call *call, int slot, enum v
     case VIP_UNKNOWN:
         return call->view->wall_ms - (int64_t)core_get_ms_without_lease(call->core, call->now);
     case VIP_HELD:
+        if (log->state == LOGGED_FAULTY || vip->unserved_since_ms != 0) {
+            since_ms = MAX(api_judge_served(call, NULL, slot).since_ms, since_ms);
+        }
         return MAX(vip->held_ms, since_ms);
     case VIP_UNHELD:
         if (log->state == LOGGED_NOTHING && log->interrupted_ms != 0) {
@@ -257,6 +261,7 @@ static struct value *node_row(const struct api_call *call, int slot, const struc
     value_fill(call->arena, row, "status %s", known ? api_node_state_to_string(state) : "unknown"); /* it is this node that hears nobody */
     value_fill(call->arena, row, "leader %d, lease_ms %u, vips %u, owns %u, witness %d", node->id != 0 && core_leader(call->core) == node->id,
                core_node_lease_ms(call->core, slot, call->now), shares->held[slot], shares->owned[slot], node->witness);
+    value_fill(call->arena, row, "vips_unknown %d?", !api_has_quorum(call->view) && node->id != call->daemon->id && !node->witness);
     value_fill(call->arena, row, "promise_ms %u", core_get_promise_ms(call->core, slot));
     value_fill(call->arena, row, "kept_connections %u", core_count_kept_connections(call->core, slot, call->now));
     uint32_t n_reset = core_count_timed_out_connections(call->core, slot, call->now);

@@ -8,11 +8,11 @@
 #include "table/attribute/attribute.h"
 #include "table/condition.h"
 #include "table/history.h"
+#include "table/outage_members.h"
 
 #define VIP_ON_NODE (EVENT_NOTIFIED | EVENT_OF_VIP | EVENT_ON_NODE)
 
-/* The message for an outage of at least 12 hours gives the date of its start as well as the time. */
-#define LONG_OUTAGE_MS (12 * 60 * 60 * 1000)
+#define NAMED_MEMBERS_MAX 3 /* The message for an outage only counts its further VIPs. */
 
 /* tests/e2e/diagnosis/test_events.py reads the rows of this table. */
 /* clang-format off */
@@ -190,7 +190,8 @@ const struct event_kind EVENT_KINDS[] = {
         .severity = SEVERITY_WARNING,
     },
     /** For a time, at least one VIP was not held by any node, or was not serving. A notification sends this
-     * as a warning, because it is over. */
+     * as a warning, because it is over. If it was no longer than a failover or a move may take, its severity is
+     * info, and it is not sent. */
     [HISTORY_OUTAGE] = {.flags = EVENT_NOTIFIED, .severity = SEVERITY_CRITICAL, .alert = "VipdOutage"},
     [HISTORY_FENCE_REFUSED] = {
         .message = "node $ cannot load the packet fence: it votes, but holds no VIP",
@@ -514,27 +515,58 @@ static void describe_vip_move(const struct table *table, const struct history *e
     buffer_print(out, ": %s", why.message);
 }
 
+void api_write_outage_length(int64_t length_ms, struct buffer *out)
+{
+    int64_t seconds = length_ms / 1000;
+
+    if (seconds < 120) {
+        buffer_print(out, "%jd s", (intmax_t)seconds);
+    } else if (seconds < 7200) {
+        buffer_print(out, "%jd min", (intmax_t)seconds / 60);
+    } else {
+        buffer_print(out, "%jd h", (intmax_t)seconds / 3600);
+    }
+}
+
+static void write_outage_members(const struct table *table, const struct history *entry, struct buffer *out)
+{
+    struct outage_members members = {.entry = entry};
+    unsigned n_named = 0;
+
+    while (n_named < NAMED_MEMBERS_MAX && outage_members_read_next(table, &members)) {
+        if (n_named == 0) {
+            buffer_print(out, "VIP%s ", plural(entry->missed));
+        } else {
+            buffer_append(out, n_named + 1 == entry->missed ? " and " : ", ");
+        }
+        buffer_append(out, members.name);
+        n_named++;
+    }
+    if (n_named == 0) {
+        buffer_print(out, "%u VIPs", entry->missed);
+    } else if (n_named < entry->missed) {
+        buffer_print(out, " and %u more", entry->missed - n_named);
+    }
+}
+
+/* The message has no time of day, because its reader may be in another time zone. */
 static void describe_outage(const struct table *table, const struct history *entry, const char *detail,
                             struct buffer *out)
 {
-    const char *from =
-        CLOCK_TEXT(entry->at_ms - entry->took_ms, entry->took_ms < LONG_OUTAGE_MS ? "%T" : "%F %T");
-    const char *until = CLOCK_TEXT(entry->at_ms, "%T");
+    bool is_upper_bound = entry->includes_takeover || entry->lacks_report;
 
     if (entry->no_majority) {
         buffer_append(out, "no quorum for a time; "); /* The outage may have begun sooner, and ended later. */
     }
-    if (entry->missed == 1) {
-        buffer_print(out, "VIP %s was", entry->subject);
-    } else {
-        buffer_print(out, "%u VIPs were", entry->missed);
-    }
-    buffer_append(out, history_is_outage_of_held_vips(entry) ? " not serving" : " down");
-    buffer_print(out, " from %s%s to %s", from, entry->no_majority ? " (estimated)" : "", until);
+    write_outage_members(table, entry, out);
+    buffer_print(out, " %s %s for %s", entry->missed == 1 ? "was" : "were",
+                 history_is_outage_of_held_vips(entry) ? "not serving" : "down",
+                 is_upper_bound ? "at most " : "");
+    api_write_outage_length((int64_t)entry->took_ms + (is_upper_bound ? 999 : 500), out);
     if (entry->includes_takeover) {
-        buffer_append(out, ", unless the absent nodes served before the takeover");
-    } else if (entry->lacks_report) {
-        buffer_append(out, ", unless a node that has not returned served meanwhile");
+        buffer_append(out, "; the absent nodes may have served before the takeover");
+    } else if (entry->lacks_report && !entry->is_ordinary) {
+        buffer_append(out, "; a node that has not returned may have served meanwhile");
     }
 }
 

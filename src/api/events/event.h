@@ -53,6 +53,9 @@ void api_describe_event(const struct table *table, const struct history *entry, 
  * is unknown, never NULL. */
 const char *api_get_node_name_at_index(const struct table *table, int node, uint64_t index);
 
+/* Appends the length of an outage to `out`, rounded down, such as "23 s". */
+void api_write_outage_length(int64_t length_ms, struct buffer *out);
+
 /* Returns whether `entry` records only that a VIP was pinned to a known node, or unpinned from one. */
 bool api_is_pin_event(const struct history *entry);
 

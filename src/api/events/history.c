@@ -10,6 +10,7 @@
 
 #include "api/api.h"
 #include "api/events/event.h"
+#include "api/events/event_group.h"
 #include "api/events/move_cause.h"
 #include "api/events/notice_events.h"
 #include "api/request/argument.h"
@@ -21,9 +22,11 @@
 #include "ownership/core.h"
 #include "table/author.h"
 #include "table/history.h"
+#include "table/outage_members.h"
 #include "wire/value.h"
 
 #define RELATED_ENTRIES_MAX 512 /* The search for the cause of an event goes back by at most this many entries. */
+#define PAGE_MEMBERS_MAX 40000  /* A reply ends early once its outages have named this many VIPs. */
 
 /* What was changed of a VIP, in the words of `vip set`. */
 static struct value *changed_attributes(const struct api_call *call, const struct history *entry)
@@ -57,7 +60,7 @@ static void put_stages(const struct api_call *call, struct value *row, uint64_t 
     }
 }
 
-/* Adds to a failover the time in which the old owner was already silent, which is most of the clients' gap. */
+/* Adds to a failover the time in which the old owner was already silent. */
 static void put_silence_before_move(const struct api_call *call, struct value *row, const struct history_event *move)
 {
     FOR_ENTRIES_BEFORE(entry, call->table, move->entry, RELATED_ENTRIES_MAX) {
@@ -66,6 +69,17 @@ static void put_silence_before_move(const struct api_call *call, struct value *r
             return;
         }
     }
+}
+
+static struct value *list_outage_members(const struct api_call *call, const struct history *outage)
+{
+    struct value *names = value_array(call->arena);
+    struct outage_members members = { .entry = outage };
+
+    while (outage_members_read_next(call->table, &members)) {
+        value_push(call->arena, names, value_string(call->arena, members.name));
+    }
+    return names;
 }
 
 static struct value *history_row(const struct api_call *call, const struct history_event *event)
@@ -89,10 +103,15 @@ static struct value *history_row(const struct api_call *call, const struct histo
     value_fill(call->arena, row, "cause %s?", api_get_event_cause(table, &said, news.severity == SEVERITY_INFO));
     if (entry->kind == HISTORY_MOVE) {
         struct move_explanation why = api_explain_move(table, &said);
-        value_fill(call->arena, row, "why %s", why.message);
+        value_fill(call->arena, row, "why %s, gap_ms %u?", why.message, event->first ? entry->gap_ms : 0);
+    }
+    if (event_group_accepts_kind(entry->kind)) {
+        const struct event_group group = event_group_find(table, event->entry, event->from);
+        value_fill(call->arena, row, "part_of %s", FORMAT_TEMP("%ju/%d", group.first_entry, group.from));
     }
     if (entry->kind == HISTORY_OUTAGE) {
-        value_fill(call->arena, row, "from %jd, until %jd, vips %u", entry->at_ms - entry->took_ms, entry->at_ms, entry->missed);
+        value_fill(call->arena, row, "from %jd, until %jd, vips %p, n_vips %u", entry->at_ms - entry->took_ms, entry->at_ms,
+                   list_outage_members(call, entry), entry->missed);
         value_fill(call->arena, row, "at_most %d?", entry->includes_takeover || entry->lacks_report);
     }
     if (entry->kind == HISTORY_MOVE || entry->kind == HISTORY_VIP_DELETE) {
@@ -138,14 +157,12 @@ struct filter
     bool of_service; /* the subject is one: VIPs may have its name, too */
     const char *kind; /* or NULL */
     int64_t since_ms;
-    int64_t last_outage_ms; /* the end of the VIP's latest outage without a holder */
     struct
     {
         const char *name;
         uint64_t from, end; /* the entries in which the VIP has that name */
     } names[NAMES_MAX];     /* the newest one first; n == 0: it is not about a VIP */
     unsigned n;
-    uint64_t oldest_entry; /* Older entries may have lost their packed events. */
     uint64_t looked; /* the entries from this one on were searched for names */
 };
 
@@ -182,12 +199,6 @@ static void find_names(const struct table *table, struct filter *filter, uint64_
 
 static void begin_names(const struct table *table, struct filter *filter, const char *name)
 {
-    int slot = table_vip_by_name(table, name);
-    struct history_iterator oldest;
-
-    history_seek_event(&oldest, table, 0);
-    filter->oldest_entry = oldest.entry;
-    filter->last_outage_ms = slot != SLOT_NONE ? table->vips[slot].held_ms : INT64_MAX;
     filter->names[0].name = name;
     filter->names[0].end = UINT64_MAX;
     filter->n = 1;
@@ -210,62 +221,12 @@ static bool is_named(const struct table *table, struct filter *filter, const str
 {
     const char *name = name_in(table, filter, event->entry);
 
-    return name != NULL && streq(event->subject, name);
+    return name != NULL && (streq(event->subject, name) || outage_has_member(table, history_get_entry(table, event->entry), name));
 }
 
 static bool is_of_service(enum history_kind kind)
 {
     return (kind >= HISTORY_SERVICE_ADD && kind <= HISTORY_SERVICE_UNDRAIN) || (EVENT_KINDS[kind].flags & EVENT_OF_SERVICE) != 0;
-}
-
-/* Returns whether the entry says that the VIP has moved after a fault, or has resumed serving. */
-static bool is_fault_of_vip(const struct table *table, struct filter *filter, uint64_t number)
-{
-    const struct history *entry = history_get_entry(table, number);
-    bool is_failover = entry->kind == HISTORY_MOVE && (entry->reason == REASON_CRASH || entry->reason == REASON_HEALTH);
-    const char *name = name_in(table, filter, number);
-    struct history_iterator walk = { .table = table, .entry = number };
-    struct history_event event;
-
-    if (!is_failover && entry->kind != HISTORY_NOT_SERVING_END) {
-        return false;
-    }
-    if (name == NULL || number < filter->oldest_entry || !history_entry_may_mention_name(table, number, name)) {
-        return false;
-    }
-    while (walk.entry == number && history_read_next_event(&walk, &event)) {
-        if (streq(event.subject, name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns whether the entry is an outage that the VIP shared with others. Such an entry only counts its VIPs,
- * and the table dates only each VIP's latest outage. An earlier one is known by the VIP's own events during it,
- * except that a loss of the quorum may leave none. */
-static bool is_shared_outage(const struct table *table, struct filter *filter, uint64_t number)
-{
-    const struct history *outage = history_get_entry(table, number);
-
-    if (outage->kind != HISTORY_OUTAGE || outage->subject[0] != '\0') {
-        return false;
-    }
-    if (outage->no_majority && !history_is_outage_of_held_vips(outage)) {
-        return outage->at_ms <= filter->last_outage_ms;
-    }
-    if (outage->at_ms == filter->last_outage_ms) {
-        return true;
-    }
-    FOR_ENTRIES_BEFORE(entry, table, number, RELATED_ENTRIES_MAX) {
-        if (entry->kind != HISTORY_OUTAGE && entry->at_ms < outage->at_ms - outage->took_ms) {
-            return false;
-        }
-        if (is_fault_of_vip(table, filter, entry_number)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static bool has_wanted_kind(const struct filter *filter, enum history_kind kind)
@@ -284,7 +245,7 @@ static bool history_matches(const struct table *table, const struct history_even
         return false;
     }
     if (filter->n > 0) {
-        return is_shared_outage(table, filter, event->entry) || is_named(table, filter, event);
+        return is_named(table, filter, event);
     }
     return filter->subject == NULL || streq(event->subject, filter->subject) ||
            (filter->other_name != NULL && streq(event->subject, filter->other_name));
@@ -296,7 +257,7 @@ static void pass_others(struct history_iterator *walk, struct filter *filter)
     while (filter->n > 0 && walk->nth == 0 && walk->entry > history_get_oldest_entry_number(walk->table)) {
         const char *name = name_in(walk->table, filter, walk->entry - 1);
 
-        if (history_get_entry(walk->table, walk->entry - 1)->kind == HISTORY_OUTAGE || (name != NULL && history_entry_may_mention_name(walk->table, walk->entry - 1, name))) {
+        if (name != NULL && history_entry_may_mention_name(walk->table, walk->entry - 1, name)) {
             return;
         }
         walk->entry--;
@@ -310,11 +271,11 @@ static struct value *history_rows(const struct api_call *call, struct filter *fi
     struct value *rows = value_array(call->arena), *newer = NULL;
     struct history_iterator walk;
     struct history_event event;
-    uint32_t n = 0;
+    uint32_t n = 0, n_members = 0;
 
     history_seek_event(&walk, call->table, before);
     *ret_next = 0;
-    while (n < max) {
+    while (n < max && n_members < PAGE_MEMBERS_MAX) {
         pass_others(&walk, filter);
         if (!history_read_previous_event(&walk, &event)) {
             *ret_next = 0;
@@ -329,6 +290,7 @@ static struct value *history_rows(const struct api_call *call, struct filter *fi
             row->next = newer;
             newer = row;
             n++;
+            n_members += history_get_entry(call->table, event.entry)->missed;
         }
     }
     for (struct value *row = newer, *next; row != NULL; row = next) {
@@ -479,16 +441,17 @@ bool api_events_due(const struct api_view *view, const struct control_request *r
 static struct value *rows_from(const struct api_call *call, struct filter *filter, uint64_t *at)
 {
     struct value *rows = value_array(call->arena);
-    uint32_t n = 0, max = api_get_row_limit(call);
+    uint32_t n = 0, n_members = 0, max = api_get_row_limit(call);
     struct history_iterator walk;
     struct history_event event;
 
     history_seek_event(&walk, call->table, *at);
-    while (n < max && history_read_next_event(&walk, &event)) {
+    while (n < max && n_members < PAGE_MEMBERS_MAX && history_read_next_event(&walk, &event)) {
         *at = event.number + 1;
         if (history_matches(call->table, &event, filter)) {
             value_push(call->arena, rows, history_row(call, &event));
             n++;
+            n_members += history_get_entry(call->table, event.entry)->missed;
         }
     }
     return rows;

@@ -97,6 +97,9 @@ bool notice_classify_event(const struct table *table, uint64_t number, struct no
         (entry->reason == REASON_CRASH || entry->reason == REASON_HEALTH)) {
         ret->severity = SEVERITY_WARNING;
     }
+    if (entry->is_ordinary) {
+        ret->severity = SEVERITY_INFO;
+    }
     return true;
 }
 
@@ -262,8 +265,8 @@ bool notice_filter_matches_event(const struct table *table, const struct receive
         /* No filter hides the event that a notification to this receiver could not be delivered. */
         return true;
     }
-    if (history_is_outage_of_held_vips(entry)) {
-        return false; /* Its start and its end have their own events. */
+    if (history_is_outage_of_held_vips(entry) || entry->is_ordinary) {
+        return false; /* Its alert or its move says the same. */
     }
     if (event->severity < receiver->severity) {
         return false;

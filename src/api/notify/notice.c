@@ -32,23 +32,21 @@ static void append_vip_name(const struct table *table, struct notice_item *item,
     }
 }
 
-/*
- * Returns whether the history entry `entry` and the notification line `item` both describe VIP moves, with
- * the same old owner, new owner and reason.
- */
-static bool can_merge_move_into_item(const struct notice_item *item, const struct history *entry)
+/* Returns whether the line `item` has the moves of the same group as `event`, to the same new owner. */
+static bool can_merge_move_into_item(const struct notice_item *item, const struct notice_event *event,
+                                     struct event_group group)
 {
-    return entry->kind == HISTORY_MOVE && item->entry->kind == HISTORY_MOVE &&
-           item->entry->reason == entry->reason && item->entry->from == entry->from &&
-           item->entry->to == entry->to;
+    return event->entry->kind == HISTORY_MOVE && item->entry->kind == HISTORY_MOVE &&
+           event_group_equal(item->group, group) && item->entry->to == event->entry->to;
 }
 
 static void add_event_to_notice(struct notice *notice, const struct notice_event *event)
 {
     const struct table *table = notice->view->table;
+    const struct event_group group = event_group_find(table, event->number, event->entry->from);
     struct notice_item *item = notice->items;
 
-    while (item < notice->items + notice->n_items && !can_merge_move_into_item(item, event->entry)) {
+    while (item < notice->items + notice->n_items && !can_merge_move_into_item(item, event, group)) {
         item++;
     }
     if (item == notice->items + NOTICE_ITEMS_MAX) {
@@ -58,6 +56,7 @@ static void add_event_to_notice(struct notice *notice, const struct notice_event
     if (item == notice->items + notice->n_items) {
         *item = (struct notice_item){
             .entry = &item->event, .event = *event->entry, .severity = event->severity, .over = event->over};
+        item->group = group;
         item->backend = history_has_backend(event->entry->kind)
                             ? table_history_was(table, event->number % HISTORY_MAX)
                             : "";

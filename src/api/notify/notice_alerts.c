@@ -8,6 +8,7 @@
 #include "api/notify/alert_list.h"
 #include "api/notify/alert_rules.h"
 #include "ownership/standing/standing.h"
+#include "table/outage_members.h"
 
 #define ALERT_ITEMS_MAX (NOTICE_ITEMS_MAX / 2) /* The other lines are left to events. */
 #define RETURN_PERIOD_MS 120000                /* This allows for several repetitions. */
@@ -17,17 +18,6 @@
 static int get_receiver_slot(const struct notice *notice)
 {
     return table_receiver_by_name(notice->view->table, notice->receiver->name);
-}
-
-static void write_duration(int64_t seconds, struct buffer *out)
-{
-    if (seconds < 120) {
-        buffer_print(out, "%jd s", (intmax_t)seconds);
-    } else if (seconds < 7200) {
-        buffer_print(out, "%jd min", (intmax_t)seconds / 60);
-    } else {
-        buffer_print(out, "%jd h", (intmax_t)seconds / 3600);
-    }
 }
 
 static bool is_about_removed_node(const struct table *table, const struct alert *alert)
@@ -52,7 +42,8 @@ static bool was_outage_intermittent(const struct table *table, const struct aler
     int64_t down_ms = 0;
 
     FOR_ENTRIES_BEFORE(entry, table, table->n_history, API_HISTORY_SEARCH_ENTRIES_MAX) {
-        if (entry->kind == HISTORY_OUTAGE && (entry->missed > 1 || streq(entry->subject, alert->subject))) {
+        if (entry->kind == HISTORY_OUTAGE && entry->at_ms > alert->since_ms &&
+            (alert->subject_kind != ALERT_SUBJECT_VIP || outage_has_member(table, entry, alert->subject))) {
             down_ms += MAX(
                 MIN(entry->at_ms, alert->ended_ms) - MAX(entry->at_ms - entry->took_ms, alert->since_ms), 0);
         }
@@ -77,7 +68,7 @@ void notice_describe_alert(const struct table *table, const struct alert *alert,
     }
     if (is_over && is_outage && alert->ended_ms > alert->since_ms) {
         buffer_append(out, was_outage_intermittent(table, alert) ? "; it came and went for " : " after ");
-        write_duration((alert->ended_ms - alert->since_ms) / 1000, out);
+        api_write_outage_length(alert->ended_ms - alert->since_ms, out);
     }
 }
 

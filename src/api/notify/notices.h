@@ -13,6 +13,7 @@
  */
 
 #include "api/api.h"
+#include "api/events/event_group.h"
 #include "api/cluster/receiver.h"
 #include "api/events/notice_events.h"
 #include "table/history.h"
@@ -30,6 +31,7 @@ struct notice_item
     const struct history *entry; /* a pointer to the member `event` */
     struct history event;        /* a copy of the item's first event */
     const char *backend;         /* the backend that the event is about, or ""; it points into the table */
+    struct event_group group;    /* that of the first event */
     enum severity severity;
     bool over;                        /* true if the event ends a problem */
     uint32_t n;                       /* number of events that the item combines */

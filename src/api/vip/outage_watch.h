@@ -12,6 +12,16 @@ struct outage
     struct period period;
     bool has_lost_holder; /* For longer than a failover, no node is known to have held the VIP. */
     bool has_lacked_quorum;
+    bool is_mostly_faulty; /* For most of the time, a node has held the VIP without serving it. */
+};
+
+/* This struct says where and how outage_find() searches. */
+struct outage_search
+{
+    const struct periods *watched; /* the times with a quorum */
+    struct period bounds;
+    uint32_t failover_ms;   /* how long an ordinary failover may take */
+    int64_t failed_over_ms; /* the time of a failover, whose gap counts however short it is, or 0 */
 };
 
 /* It begins zeroed. */
@@ -26,10 +36,8 @@ struct outage_watch
     };
 };
 
-/* Returns the first gap within `bounds` that has lost its holder or its quorum, or an empty one. `watched`
- * has the times with a quorum. This function is pure. */
-struct outage outage_find(const struct uptime *uptime, const struct periods *watched, struct period bounds,
-                          uint32_t failover_ms);
+/* Returns the first gap after the VIP's first service, or an empty one. This function is pure. */
+struct outage outage_find(const struct uptime *uptime, const struct outage_search *search);
 
 /* Call it after each observation of the view's log, unless the last command is still under way. Returns
  * whether the leader is to propose *ret, which points into `watch`. */

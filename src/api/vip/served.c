@@ -126,13 +126,14 @@ static int find_own_failing_check(const struct api_call *call, int slot)
     const struct table *table = call->table;
     const struct core *holder = get_holding_core(call);
     uint64_t checks = table_checks_of(table, &table->vips[slot]);
+    uint64_t recovered = core_get_recovered_checks(holder);
 
-    FOR_BITS(check, checks & table->required) {
+    FOR_BITS(check, checks & table->required & ~recovered) {
         if (core_own_check(holder, check) == DAMPING_FAILS) {
             return check;
         }
     }
-    if (!serving_depends_on_weighted_checks(table, &table->vips[slot])) {
+    if (!serving_depends_on_weighted_checks(table, &table->vips[slot]) || (checks & recovered) != 0) {
         return SLOT_NONE;
     }
     FOR_BITS(check, checks) {

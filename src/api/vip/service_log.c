@@ -52,6 +52,13 @@ const struct vip_log *service_log_get(const struct service_log *log, const struc
     return &log->vips[slot];
 }
 
+const struct histogram *service_log_get_unheld_times(const struct service_log *log)
+{
+    static const struct histogram EMPTY;
+
+    return log != nullptr ? &log->unheld : &EMPTY;
+}
+
 int64_t service_log_get_recovery_ms(const struct vip_log *entry)
 {
     return periods_get_last_start_ms(&entry->uptime.served);
@@ -84,7 +91,9 @@ static bool has_recovered(const struct api_call *call, int slot, const struct vi
     const struct table *table = call->table;
 
     FOR_BITS(check, table_checks_of(table, &table->vips[slot]) & table->required) {
-        if (!has_bit(table->checks[check].passing, table->vips[slot].owner)) {
+        const struct check *results = &table->checks[check];
+
+        if (!has_bit(results->passing | (results->failing & results->recovered), table->vips[slot].owner)) {
             return false;
         }
     }
@@ -244,13 +253,41 @@ static bool is_recorded_fault_outdated(const struct service_log *log, const stru
     return periods_get_end_ms(&log->vips[slot].uptime.served) >= return_ms - RECENT_MS;
 }
 
+/* A planned move leaves the VIP on its previous owner for a while. */
+static int find_holder(const struct api_call *call, int slot, const struct observation *seen,
+                       const struct vip_log *entry)
+{
+    int holder = api_get_holder(call->view, slot);
+
+    if (holder != entry->holder && entry->state == LOGGED_SERVED && seen->state == LOGGED_SERVED &&
+        core_answers_on_previous_owner(call->core, slot, call->now)) {
+        return entry->holder;
+    }
+    return holder;
+}
+
+/* One node counts each new holder: that node itself, or the leader for one that gets no heartbeats. */
+static void count_time_without_holder(struct service_log *log, const struct api_call *call,
+                                      const struct vip_log *entry, int holder)
+{
+    const struct table *table = call->table;
+    bool is_counted_here = has_bit(table->voters, holder) ? table->nodes[holder].id == call->daemon->id
+                                                          : core_is_leader(call->core);
+    int64_t held_ms =
+        MAX(periods_get_end_ms(&entry->uptime.served), periods_get_end_ms(&entry->uptime.faulty));
+
+    if (is_counted_here && entry->was_held && held_ms != 0) {
+        histogram_add_sample(&log->unheld, (uint64_t)MAX(call->view->wall_ms - held_ms, 0) * 1000);
+    }
+}
+
 /* `lasted` is the time since the last observation, in which the states are taken to have lasted. */
 static void observe_vip(struct service_log *log, const struct api_call *call, const struct served_scan *scan,
                         int slot, struct period lasted)
 {
+    const struct vip *vip = &call->table->vips[slot];
     struct vip_log *entry = claim_entry(log, call->table, slot);
     struct observation seen = judge_vip(call, scan, slot, entry);
-    bool is_recorded = call->table->vips[slot].unserved_since_ms != 0;
 
     periods_add(&entry->uptime.served, (struct period){0, log->settled_until_ms});
     if (entry->state != LOGGED_NOTHING) {
@@ -261,19 +298,34 @@ static void observe_vip(struct service_log *log, const struct api_call *call, co
         periods_add(&entry->uptime.served,
                     (struct period){periods_get_end_ms(&entry->uptime.served), call->view->wall_ms});
     }
+    int holder = find_holder(call, slot, &seen, entry);
+    bool has_unseen_failover = entry->state == LOGGED_SERVED && seen.state == LOGGED_SERVED &&
+                               holder != entry->holder && vip->moved_ms >= lasted.from_ms &&
+                               reason_is_fault(vip->reason);
+    if (has_unseen_failover) {
+        log_change(call, slot, &(struct observation){.state = LOGGED_NOTHING}, entry);
+        entry->state = LOGGED_NOTHING;
+    }
+    if (seen.state != LOGGED_NOTHING && (entry->state == LOGGED_NOTHING || holder != entry->holder)) {
+        count_time_without_holder(log, call, entry, holder);
+    }
+    if (seen.state == LOGGED_NOTHING && (entry->state != LOGGED_NOTHING || holder != entry->holder)) {
+        log->moving_ms = call->view->wall_ms;
+    }
     if (seen.state != entry->state) {
         log_change(call, slot, &seen, entry);
         log->n_changes++;
     }
     log_time_without_server(call, slot, &seen, entry);
     note_interruption(call, &seen, entry);
-    if (seen.state == LOGGED_SERVED && !is_recorded) {
+    if (seen.state == LOGGED_SERVED && vip->unserved_since_ms == 0) {
         entry->fault = CONDITION_NONE;
     } else if (seen.is_known) {
         log->unsettled_ms = call->view->wall_ms;
     }
     entry->state = seen.state;
-    entry->holder = api_get_holder(call->view, slot);
+    entry->holder = holder;
+    entry->was_held |= seen.state != LOGGED_NOTHING;
 }
 
 static void observe(struct service_log *log, const struct api_view *view, struct period lasted)
@@ -334,6 +386,14 @@ static bool is_quiet(const struct service_log *log, const struct api_view *view)
         return false;
     }
     return api_has_quorum(view) && core_are_owners_steady(view->core, view->now);
+}
+
+uint32_t service_log_get_interval_ms(const struct service_log *log, const struct table *table)
+{
+    bool is_moving =
+        table->applied != log->observed_index || llabs(log->polled_ms - log->moving_ms) < RECENT_MS;
+
+    return is_moving ? SERVICE_LOG_MOVE_INTERVAL_MS : SERVICE_LOG_INTERVAL_MS;
 }
 
 bool service_log_poll(struct service_log *log, const struct api_view *view)

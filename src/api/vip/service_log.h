@@ -5,9 +5,11 @@
  * outage is a gap between the periods. All times are Unix times. See docs/design/serving.md. */
 
 #include "api/api.h"
+#include "base/histogram.h"
 #include "wire/uptime_value.h"
 
 #define SERVICE_LOG_INTERVAL_MS 250
+#define SERVICE_LOG_MOVE_INTERVAL_MS 20 /* It applies while VIPs move, because their gaps are short. */
 
 enum __attribute__((packed)) logged_state
 {
@@ -25,6 +27,7 @@ struct vip_log
     enum logged_state state;
     enum condition_kind fault; /* the last fault since the VIP was served, if this node has seen one */
     int holder;
+    bool was_held;            /* Some observation has found the VIP held. */
     uint32_t recovery_lag_ms; /* how late the end of the present fault will show */
     int64_t interrupted_ms;   /* since when this node has seen that the VIP is not served, or 0 */
     int64_t faulty_ms;        /* when it first saw a fault since then, or 0 */
@@ -42,16 +45,24 @@ struct service_log
     time_ns polled_at;
     uint64_t observed_index; /* the last log entry that the table had then */
     uint64_t n_changes;
+    int64_t moving_ms;       /* when a VIP was last seen to begin a move */
+    struct histogram unheld; /* how long the VIPs that this node has taken had been without a holder */
     int vips_end;
     struct vip_log vips[VIPS_MAX];
 };
 
-/* Call this function every SERVICE_LOG_INTERVAL_MS. Returns whether it has observed the VIPs, which it does
+/* Returns how long after the last call of service_log_poll() the next one is due. */
+uint32_t service_log_get_interval_ms(const struct service_log *log, const struct table *table);
+
+/* Call this function at that interval. Returns whether it has observed the VIPs, which it does
  * less often while nothing happens, or if there are many. */
 bool service_log_poll(struct service_log *log, const struct api_view *view);
 
 /* Returns the log of the VIP in `slot`, which is empty if there is none. `log` may be NULL. */
 const struct vip_log *service_log_get(const struct service_log *log, const struct table *table, int slot);
+
+/* Returns the histogram of the times without a holder that this node has counted. `log` may be NULL. */
+const struct histogram *service_log_get_unheld_times(const struct service_log *log);
 
 /* Returns the start of the VIP's last period of service, or 0. */
 int64_t service_log_get_recovery_ms(const struct vip_log *entry);

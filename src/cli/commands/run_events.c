@@ -83,37 +83,25 @@ static void show_events(struct cli *cli, struct lines *lines, const struct vipd_
 
 /* ------------------------------------------------------------------------------------------------ one line for a cause */
 
-/* Whether the move belongs to the one before it. */
-static bool goes_on(const struct vipd_value *move, const struct vipd_value *next)
+static bool is_in_group(const struct vipd_value *row, const char *group)
 {
-    return next != NULL && has_text(next, "kind", "move") && has_text(next, "reason", get_text(move, "reason")) &&
-           has_text(next, "from", get_text(move, "from"));
+    return row != NULL && group != NULL && has_text(row, "part_of", group);
 }
 
-/* The row behind those that have the same cause: what happened to a node, if that is first, and the moves of its VIPs. */
+/* Returns the row after those that the daemon has put into one group with `row`. *ret_move is the first move among them, or NULL. */
 static const struct vipd_value *end_of(const struct vipd_value *row, const struct vipd_value **ret_move)
 {
-    static const char *const causes[] = { "fence", "drain", "leave" };
+    const char *group = get_text_or(row, "part_of", NULL);
     const struct vipd_value *next = vipd_next(row);
-    bool heads = false;
 
-    FOR_ALL(cause, causes) {
-        heads = heads || has_text(row, "kind", *cause);
+    *ret_move = is_in_group(next, group) ? next : NULL;
+    if (has_text(row, "kind", "move")) {
+        *ret_move = row;
     }
-    heads = heads && next != NULL && has_text(next, "kind", "move") && has_text(next, "from", get_text(row, "subject")) &&
-            (has_text(next, "reason", "crash") || has_text(next, "reason", "drain"));
-    if (heads) {
-        *ret_move = next;
-    } else {
-        *ret_move = has_text(row, "kind", "move") ? row : NULL;
+    while (is_in_group(next, group)) {
+        next = vipd_next(next);
     }
-    for (const struct vipd_value *move = *ret_move; move != NULL; move = vipd_next(move)) {
-        next = vipd_next(move);
-        if (!goes_on(move, next)) {
-            break;
-        }
-    }
-    return *ret_move == NULL ? vipd_next(row) : next;
+    return next;
 }
 
 /* "node b failed; 25 VIPs moved to 11 nodes" */

@@ -7,6 +7,7 @@
 #include "cli/output/phrases.h"
 
 #define LIMIT 1000
+#define NAMED_VIPS_MAX 3 /* The column SUBJECT only counts the VIPs of a larger outage. */
 
 static const char *change_of(const struct vipd_value *row, char buf[TEXT_SIZE])
 {
@@ -46,6 +47,9 @@ static const char *took_of(const struct vipd_value *row, char buf[TEXT_SIZE])
                    { "fenced_ms", "", " after its lease was withdrawn" } };
     struct buffer text = buffer_from_array(buf, TEXT_SIZE);
 
+    if (vipd_get(row, "gap_ms") != NULL) {
+        return text_format(buf, TEXT_SIZE, "gap of %s", TOOK(get_int(row, "gap_ms")));
+    }
     FOR_ALL(stage, stages) {
         const struct vipd_value *ms = vipd_get(row, stage->key);
         if (ms != NULL) {
@@ -65,6 +69,10 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     }
     if (streq(key, "reason")) {
         return phrase_for_move_reason(row);
+    }
+    if (streq(key, "subject") && vipd_count(vipd_get(row, "vips")) > 1) {
+        unsigned n = (unsigned)vipd_count(vipd_get(row, "vips"));
+        return n > NAMED_VIPS_MAX ? text_format(buf, TEXT_SIZE, "%u VIPs", n) : text_format(buf, TEXT_SIZE, "%s", JOIN(vipd_get(row, "vips")));
     }
     if (streq(key, "change")) {
         return change_of(row, buf);

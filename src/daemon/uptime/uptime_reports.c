@@ -28,7 +28,7 @@ struct uptime_reports
     bool has_file;
     bool has_unstored_absence; /* Without a file, the next process would count that time as served. */
     bool was_voter;
-    uint64_t next_poll_ms;
+    uint64_t polled_ms;
     uint64_t next_store_ms;
     uint64_t n_stored_changes;
     uint64_t informed_leader;
@@ -185,10 +185,10 @@ void uptime_reports_poll(struct uptime_reports *reports)
     const struct context *context = reports->context;
 
     if (context->core == NULL || context->netlink == NULL || context_is_stopping(context) ||
-        daemon_now_ms() < reports->next_poll_ms) {
+        daemon_now_ms() < reports->polled_ms + service_log_get_interval_ms(&reports->log, context->table)) {
         return;
     }
-    reports->next_poll_ms = daemon_now_ms() + SERVICE_LOG_INTERVAL_MS;
+    reports->polled_ms = daemon_now_ms();
     if (!reports->has_started) {
         reports->has_started = true;
         load_log(reports);

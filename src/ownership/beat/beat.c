@@ -188,6 +188,7 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
         .checks = core->table->checks_index,
         .passing = core->health.passing,
         .failing = core->health.failing,
+        .recovered = core_get_recovered_checks(core),
         .replicas = core->health.replicas,
         .unknown = core->health.unknown,
         .unconfirmed = health_get_unconfirmed_checks(core),

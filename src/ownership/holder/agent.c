@@ -53,7 +53,9 @@ static void update_gate(struct core *core, time_ns now, struct actions *actions)
     if (running != core->agent.running) {
         core->agent.running = running;
         core->due.vips = core->due.heartbeat = core->due.plan = true;
-        outage_record_lease_change(core, running, now);
+        /* The lease has ended when the kernel's gate closed, which is long ago if the process was stopped. */
+        time_ns end = core->agent.gate != 0 ? MIN(core->agent.gate, now) : now;
+        core->agent.lease_ended_at = running ? 0 : end;
         core_log(actions, running ? LOG_LEASE_GAINED : LOG_LEASE_LOST, core->slot, SLOT_NONE, 0);
     }
     time_ns gate = running && !(core->lease.foreign && RULE(N6_GATE)) ? core->lease.end : 0;
@@ -141,7 +143,6 @@ uint32_t agent_get_kernel_lease_ms(const struct core *core, time_ns now)
 
 static void announce_vip(struct core *core, unsigned vip, time_ns now, struct actions *actions)
 {
-    outage_end_on_hold(core, (int)vip, now);
     core_act(actions, ACT_ANNOUNCE, 0)->vip = (uint16_t)vip;
 }
 
@@ -326,7 +327,6 @@ static bool prepare_owned_add(struct core *core, unsigned vip, unsigned *n, time
     if (!right_permitted(core, vip, now)) {
         return false;
     }
-    outage_start_on_release(core, (int)vip, now);
     if (awaits_retry(core, vip, now, actions)) {
         return false;
     }

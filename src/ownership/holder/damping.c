@@ -19,7 +19,11 @@ bool damping_result(struct damping *damping, bool passed, uint8_t fall, uint8_t 
     if (damping->row < UINT8_MAX) {
         damping->row++;
     }
-    if (damping->row < (passed ? rise : fall) || damping->verdict == (passed ? DAMPING_PASSES : DAMPING_FAILS)) {
+    if (damping->row < (passed ? rise : fall)) {
+        return false;
+    }
+    damping->has_recovered = passed && now_ms < damping_hold_ms(damping);
+    if (damping->verdict == (passed ? DAMPING_PASSES : DAMPING_FAILS)) {
         return false;
     }
     if (!passed) {
@@ -28,7 +32,7 @@ bool damping_result(struct damping *damping, bool passed, uint8_t fall, uint8_t 
         damping->verdict = DAMPING_FAILS;
         return true;
     }
-    if (now_ms < damping_hold_ms(damping)) {
+    if (damping->has_recovered) {
         return false;
     }
     damping->verdict = DAMPING_PASSES;

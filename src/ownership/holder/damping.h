@@ -27,6 +27,7 @@ struct damping
     enum damping_verdict verdict;
     uint8_t row;      /* results in a row that speak against the verdict; it stops at 255 */
     bool last;        /* ... and what they were */
+    bool has_recovered; /* Only the hold-down keeps the verdict at `fails`. */
     uint16_t n_fails; /* verdicts `fails` in a row */
     int64_t failed_ms; /* the last of them */
     enum role_answer failure; /* what a role check says while its verdict is `fails` */

@@ -22,6 +22,16 @@ enum damping_verdict core_own_check(const struct core *core, int check)
     return core->health.checks[check].verdict;
 }
 
+uint64_t core_get_recovered_checks(const struct core *core)
+{
+    uint64_t recovered = 0;
+
+    FOR_BITS(check, core->health.failing & ~core->table->roles) {
+        recovered |= (uint64_t)core->health.checks[check].has_recovered << check;
+    }
+    return recovered;
+}
+
 static void forget(struct core *core, int check)
 {
     memset(&core->health.checks[check], 0, sizeof core->health.checks[check]);
@@ -133,6 +143,7 @@ void health_result(struct core *core, const struct event *event, struct actions 
         has_changed = damping_result(damping, event->health.passed, spec->fall, spec->rise, (int64_t)(event->now / MS));
     }
     doubt_record_run(core, (int)i, &before, event->now);
+    core->due.heartbeat |= damping->has_recovered != before.has_recovered;
     if (!has_changed) {
         return;
     }

@@ -58,14 +58,6 @@ void hook_request(unsigned vip, enum hook_point point, enum hook_cause cause, ui
 /* The hooks of what was taken and released since. */
 void hook_step(struct core *core, time_ns now, struct actions *actions);
 
-/* ---------------------------------------------------------------- outage.c */
-
-/* What bears on how long VIPs are without a holder, as this node learns of it. */
-void outage_table_changed(struct core *core, time_ns now);
-void outage_start_on_release(struct core *core, int vip, time_ns now); /* this node is to have it, and the one before has it no more */
-void outage_end_on_hold(struct core *core, int vip, time_ns now);     /* this node has it */
-void outage_record_lease_change(struct core *core, bool running, time_ns now); /* this node's own has begun, or ended */
-
 /* ---------------------------------------------------------------- report.c */
 
 void report_send(struct core *core, time_ns now, struct actions *actions);

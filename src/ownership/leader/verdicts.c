@@ -6,20 +6,21 @@
 /* What a node reports of its checks. Each member is a set of checks. */
 struct results
 {
-    uint64_t passing, failing, replicas, unknown;
+    uint64_t passing, failing, replicas, unknown, recovered;
 };
 
 /* Returns the node's results, as far as the table can store them. */
 static struct results get_reported_results(const struct core *core, int node)
 {
     const struct heartbeat *last = &core->hearing[node].last;
-    struct results results = {last->passing, last->failing, last->replicas, last->unknown};
+    struct results results = {last->passing, last->failing, last->replicas, last->unknown, last->recovered};
     uint64_t roles = core->table->format >= ROLE_ANSWERS_FORMAT ? core->table->roles : 0;
 
     if (node == core->slot) {
         results = (struct results){core->health.passing, core->health.failing, core->health.replicas,
-                                   core->health.unknown};
+                                   core->health.unknown, core_get_recovered_checks(core)};
     }
+    results.recovered &= core->table->format >= RECOVERED_CHECKS_FORMAT ? results.failing : 0;
     results.replicas &= results.failing & roles;
     results.unknown &= results.failing & roles & ~results.replicas;
     return results;
@@ -33,6 +34,7 @@ static bool is_known(const struct core *core, int node, const struct results *re
 
         if (check->spec.name[0] != '\0' && (in_set(check->passing, node) != has_bit(results->passing, i) ||
                                             in_set(check->failing, node) != has_bit(results->failing, i) ||
+                                            in_set(check->recovered, node) != has_bit(results->recovered, i) ||
                                             in_set(check->replicas, node) != has_bit(results->replicas, i) ||
                                             in_set(check->unknown, node) != has_bit(results->unknown, i))) {
             return false;
@@ -86,6 +88,7 @@ bool health_lead(struct core *core, time_ns now, struct actions *actions)
         command->health.checks = checks;
         command->health.passing = results.passing;
         command->health.failing = results.failing;
+        command->health.recovered = results.recovered;
         command->health.replicas = results.replicas;
         command->health.unknown = results.unknown;
         leader_propose(core, actions);

@@ -59,3 +59,15 @@ uint32_t core_get_failover_ms(const struct core *core)
 {
     return (uint32_t)((core_promise(core) + core_suspect(core)) / MS);
 }
+
+bool core_has_any_address(const struct core *core)
+{
+    return core->agent.n_present > 0;
+}
+
+uint64_t core_get_ms_without_lease(const struct core *core, time_ns now)
+{
+    time_ns end = core->agent.lease_ended_at;
+
+    return end != 0 && end < now ? (now - end) / MS : 0;
+}

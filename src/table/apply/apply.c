@@ -5,6 +5,7 @@
  * the table then stands at the command's index. */
 
 #include "table/apply/apply.h"
+#include "table/apply/apply_outage.h"
 
 #include <string.h>
 

@@ -167,11 +167,8 @@ void apply_pause(const struct apply *apply);
 /* Whether no service needs the VIP, which is to be deleted. */
 bool apply_validate_vip_has_no_service(const struct apply *apply, int vip);
 
-/* apply_reachability_report.c */
-void apply_outage(const struct apply *apply);
+/* apply_serving.c */
 void apply_serving(const struct apply *apply);
-/* Records for how long the VIPs of a COMMAND_OUTAGE were not serving before they lost their holder. */
-void apply_record_unserved_time_before_outage(const struct apply *apply);
 
 /* apply_receiver.c */
 void apply_notify_test(const struct apply *apply);

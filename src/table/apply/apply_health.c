@@ -64,6 +64,7 @@ bool apply_store_check(const struct apply *apply, int slot, const void *spec)
     if (known) {
         check->passing = before.passing;
         check->failing = before.failing;
+        check->recovered = before.recovered;
     }
     if (wanted->role) {
         check->alarm = before.alarm;
@@ -148,6 +149,20 @@ static bool record_role_answer(const struct apply *apply, int slot, int node)
     return true;
 }
 
+/* Stores whether a node fails a check only because of its hold-down. Returns whether that has changed. */
+static bool record_recovery(const struct apply *apply, int slot, int node)
+{
+    struct check *check = &apply->table->checks[slot];
+    uint64_t bit = UINT64_C(1) << node;
+    uint64_t recovered = has_bit(apply->command->health.recovered, slot) ? check->failing & bit : 0;
+
+    if ((check->recovered & bit) == recovered) {
+        return false;
+    }
+    check->recovered = (check->recovered & ~bit) | recovered;
+    return true;
+}
+
 void apply_health(const struct apply *apply)
 {
     int node = apply->command->health.node;
@@ -162,6 +177,7 @@ void apply_health(const struct apply *apply)
     }
     for (int slot = 0; slot < CHECKS_MAX; slot++) {
         any |= judge(apply, slot, node);
+        any |= record_recovery(apply, slot, node);
     }
     FOR_BITS(slot, apply->table->roles) {
         any |= record_role_answer(apply, slot, node);

@@ -1,6 +1,7 @@
 /* Applies COMMAND_SERVING, by which the leader records whether held VIPs serve their clients. */
 
 #include "table/apply/apply.h"
+#include "table/apply/apply_outage.h"
 #include "table/vip/fallback.h"
 #include "table/vip/refusal.h"
 #include "table/vip/serving.h"
@@ -33,72 +34,28 @@ static void begin_outage(const struct apply *apply, const struct serving_command
     }
 }
 
-/* The VIPs of one outage event. */
-struct outage
-{
-    int64_t from_ms;
-    int64_t until_ms;
-    const char *name;
-    uint16_t n_vips;
-};
-
-/* The time before `held_ms` is in earlier events. */
-static void add_vip_to_outage(struct outage *outage, const struct vip *vip)
-{
-    int64_t from_ms = MAX(vip->unserved_since_ms, vip->held_ms);
-
-    if (from_ms > outage->until_ms || (uint64_t)outage->until_ms - (uint64_t)from_ms < SERVING_GRACE_MS) {
-        return;
-    }
-    outage->from_ms = MIN(outage->from_ms, from_ms);
-    outage->name = outage->n_vips == 0 ? vip->name : "";
-    outage->n_vips++;
-}
-
-static void record_outage(const struct apply *apply, const struct outage *outage)
-{
-    struct table *table = apply->table;
-
-    if (outage->n_vips == 0) {
-        return;
-    }
-    apply_add_history_event(apply, HISTORY_OUTAGE, REASON_HEALTH, SLOT_NONE, SLOT_NONE, outage->name);
-    struct history *entry = &table->history[(table->n_history - 1) % HISTORY_MAX];
-    entry->at_ms = outage->until_ms;
-    entry->took_ms = (uint32_t)MIN((uint64_t)outage->until_ms - (uint64_t)outage->from_ms, UINT32_MAX);
-    entry->missed = outage->n_vips;
-}
-
-void apply_record_unserved_time_before_outage(const struct apply *apply)
-{
-    const struct command *command = apply->command;
-    struct outage outage = {.from_ms = INT64_MAX, .until_ms = command->outage.from_ms};
-
-    FOR_FIRST(slot, command->outage.vips, command->outage.n_vips) {
-        const struct vip *vip = &apply->table->vips[*slot];
-
-        if (vip_is_there(vip) && vip->unserved_since_ms != 0) {
-            add_vip_to_outage(&outage, vip);
-        }
-    }
-    record_outage(apply, &outage);
-}
-
+/* The leader has normally recorded the outage from its log of service. This command adds what that log lacks,
+ * such as the fault of a VIP that had never been served, or that was disabled. */
 static void end_outage(const struct apply *apply, const struct serving_command *command)
 {
-    struct outage outage = {.from_ms = INT64_MAX,
-                            .until_ms = command->since_ms != 0 ? command->since_ms : apply->command->at_ms};
+    struct past_outage outage = {.until_ms =
+                                     command->since_ms != 0 ? command->since_ms : apply->command->at_ms};
 
     FOR_FIRST(item, command->vips, command->n_vips) {
         struct vip *vip = find_unmoved_vip(apply->table, item);
 
-        if (vip != NULL && vip->unserved_since_ms != 0) {
-            add_vip_to_outage(&outage, vip);
-            vip->unserved_since_ms = 0;
-            add_event(apply, HISTORY_NOT_SERVING_END, vip);
+        if (vip == NULL || vip->unserved_since_ms == 0) {
+            continue;
         }
+        uint16_t n_before = outage.n_vips;
+        past_outage_add_faulty_vip(&outage, apply->table, item->vip);
+        if (outage.n_vips != n_before && apply->table->format >= OUTAGE_MEMBERS_FORMAT) {
+            vip->held_ms = outage.until_ms;
+        }
+        vip->unserved_since_ms = 0;
+        add_event(apply, HISTORY_NOT_SERVING_END, vip);
     }
-    record_outage(apply, &outage);
+    (void)apply_record_outage(apply, &outage, REASON_HEALTH);
 }
 
 static void end_trials(const struct apply *apply, const struct serving_command *command)

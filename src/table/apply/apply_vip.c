@@ -23,6 +23,14 @@ static void set_text(char *to, size_t size, const char *from)
     memcpy(to, from, len);
 }
 
+/* A VIP has no outage before it is added or enabled. */
+static void begin_record_of_outages(const struct apply *apply, struct vip *vip)
+{
+    if (apply->table->format >= OUTAGE_MEMBERS_FORMAT) {
+        vip->held_ms = apply->command->at_ms;
+    }
+}
+
 /* Brings the attributes named in `set` into `vip`, which is not in the table yet, name and what lies apart aside. The group comes
  * last, because it may be made. */
 static void assign(const struct apply *apply, struct vip *vip, const struct vip_spec *spec, uint32_t set)
@@ -43,6 +51,9 @@ static void assign(const struct apply *apply, struct vip *vip, const struct vip_
         if (settings->pinned != SLOT_NONE && role_bar_lift(apply->table, vip, settings->pinned)) {
             apply_mark_table_changed(apply);
         }
+    }
+    if ((set & VIP_SET_ENABLED) != 0 && !vip->settings.enabled) {
+        begin_record_of_outages(apply, vip);
     }
     first_probe_record_change(vip, settings, set);
     vip_settings_assign(&vip->settings, settings, set);
@@ -156,6 +167,7 @@ static struct vip new_vip(const struct apply *apply, const struct vip_spec *spec
     vip.moved = apply->index;
     vip.moved_ms = apply->command->at_ms;
     vip.reason = REASON_NEW;
+    begin_record_of_outages(apply, &vip);
     vip.first_probe = first_probe_guards_new_vips(apply->table, apply->command) ? FIRST_PROBE_PENDING : FIRST_PROBE_UNGUARDED;
     return vip;
 }

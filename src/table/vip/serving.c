@@ -19,6 +19,12 @@ struct fault
     bool is_role;
 };
 
+/* A check in hold-down keeps VIPs away from the node, but the application there works. */
+static bool shows_fault_on_node(const struct check *check, int node)
+{
+    return has_bit(check->failing & ~check->recovered, node);
+}
+
 static bool passes_on_any_node(const struct table *table, const struct check *check)
 {
     FOR_BITS(node, check->passing) {
@@ -48,7 +54,7 @@ static struct fault find_fault_of_weighted_checks(const struct table *table, con
     FOR_BITS(slot, checks) {
         const struct check *check = &table->checks[slot];
 
-        if (!has_bit(check->failing, vip->owner) || passes_on_any_node(table, check)) {
+        if (!shows_fault_on_node(check, vip->owner) || passes_on_any_node(table, check)) {
             return (struct fault){.kind = CONDITION_NONE};
         }
     }
@@ -60,7 +66,7 @@ static const struct check_spec *find_failing_required_check(const struct table *
                                                             int node)
 {
     FOR_BITS(slot, table_checks_of(table, vip) & table->required) {
-        if (has_bit(table->checks[slot].failing, node)) {
+        if (shows_fault_on_node(&table->checks[slot], node)) {
             return &table->checks[slot].spec;
         }
     }

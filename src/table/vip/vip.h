@@ -32,6 +32,12 @@ enum __attribute__((packed)) reason
 #define REASONS_N 10
 ASSERT_ENUM_COUNT(reason, REASONS_N);
 
+/* Returns whether a move for this reason is a failover. */
+static inline bool reason_is_fault(enum reason reason)
+{
+    return reason == REASON_CRASH || reason == REASON_HEALTH;
+}
+
 /* Returns whether a move with this reason is planned. Such a move may wait for its target, because the VIP works on its owner. */
 static inline bool reason_is_planned(enum reason reason)
 {
@@ -72,6 +78,7 @@ struct check
     struct check_spec spec; /* an empty name = slot free */
     uint64_t changed;       /* index of the entry that made or last changed it */
     uint64_t passing, failing; /* sets of node slots */
+    uint64_t recovered;        /* the failing nodes on which only the hold-down keeps it from passing */
     enum alarm alarm;          /* of a role check: the last one that was reported */
     uint64_t replicas, unknown; /* of a role check: the failing nodes that say `replica`, and `unknown` */
     struct role_state bar;
@@ -197,7 +204,7 @@ struct vip
     struct kind_change kind_change;
     uint64_t moved;  /* index of the last move */
     int64_t moved_ms; /* Unix time in ms of that entry: to show */
-    int64_t held_ms;  /* likewise: the end of the last outage in which nobody held it; 0 = none */
+    int64_t held_ms;  /* likewise: the end of its last outage in the history, or when it was added or enabled; 0 = unknown */
     int64_t unserved_since_ms; /* the start of the recorded outage in which it is held but not serving; 0 = none */
     int64_t unheld_since_ms;   /* Formats 9 and 10 store this time, which has no effect. */
     uint64_t pause_end_ms;     /* the end of its pause by the pause clock (table/vip/pause.h); 0 = none */

@@ -203,7 +203,7 @@ def test_a_vip_that_is_served_without_a_quorum_has_no_outage_in_the_history():
         wait_until(lambda: not a.has(cluster.vip4(1)), "db is down")
         wait_until(lambda: time.time() * 1000 > a.vipctl("vip", "show", "db")["state_since_ms"] + 1500, "that is long enough for a record")
         b.start()
-        eventually(lambda: [(row["subject"], row["vips"]) for row in a.rows("history") if row["kind"] == "outage"], [("db", 1)])
+        eventually(lambda: [(row["subject"], row["vips"]) for row in a.rows("history") if row["kind"] == "outage"], [("db", ["db"])])
 
 
 @pytest.mark.release

@@ -181,10 +181,10 @@ def test_lost_majority_is_recorded_as_an_outage(size, chrome, say):
         cluster.wait_held(*VIPS)
 
         def list_outages():
-            return [row for row in left.rows("history", "--limit", "1000") if row["kind"] == "outage" and row["cause"] != "not-serving"]
+            return [row for row in left.rows("history", "--limit", "1000") if row["kind"] == "outage" and row["cause"] == "no-quorum"]
 
-        # A VIP whose owner starts more than a second after the others gets an event of its own.
-        events = eventually(list_outages, lambda rows: sum(row["vips"] for row in rows) == len(VIPS), "an outage of every VIP")
+        # A VIP whose owner starts later than the others gets an event of its own.
+        events = eventually(list_outages, lambda rows: sum(row["n_vips"] for row in rows) == len(VIPS), "an outage of every VIP")
         for event in events:
             say(event["text"])
             assert first_killed - 3000 < event["from"] < killed + 5000 and event["until"] - event["from"] > 2000

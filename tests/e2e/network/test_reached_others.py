@@ -51,7 +51,7 @@ def test_firewall_that_drops_probes_of_some_vips_is_not_a_fault(cluster, rules, 
     """Clients reach the service, and the node answers on its other addresses. So it is not a fault that the VIP answers no probe."""
     node = cluster["a"]
     wait_until(lambda: set(get_reachability(cluster).values()) == {True}, "all are reached", every=0.1)
-    before = len(node.vipctl("history"))
+    start_ms = time.time() * 1000  # An earlier outage may be recorded after this time.
     add_firewall_rules(node, *rules)
     wait_until(lambda: {name for name, answers in get_reachability(cluster).items() if answers is not True} == silent, "silence",
                every=0.1)
@@ -62,7 +62,7 @@ def test_firewall_that_drops_probes_of_some_vips_is_not_a_fault(cluster, rules, 
     wait_until(lambda: seen.append(get_reachability(cluster)) or set(seen[-1].values()) == {True}, "all are reached again",
                every=0.1)
     assert not any(answers is False for rows in seen for answers in rows.values())
-    assert len(node.vipctl("history")) == before
+    assert [row for row in node.vipctl("history") if row["at_ms"] > start_ms] == []
 
 
 def test_firewall_that_drops_replies_of_a_vip_is_reported(cluster):

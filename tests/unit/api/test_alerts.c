@@ -269,7 +269,7 @@ static void test_power_cut_reaches_a_receiver_of_only_critical_messages(void **s
     story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
     record_past_outage(story, "web", true);
     assert_matches(receive_after(story, "", &first),
-                   "critical firing: no quorum for a time; VIP web was down from *");
+                   "critical firing: no quorum for a time; VIP web was down for 20 s");
     assert_matches(receive_after(story, "", &first), "critical resolved: *");
 
     story_tell(story, "wait 30s");

@@ -10,23 +10,25 @@
 
 #include "api_cluster.h"
 #include "table/history.h"
+#include "table/outage_members.h"
 
 #define FAILOVER_MS 3000
 #define TOLERANCE_MS 750
 
 /* Each character stands for a second: "s" is served, "f" is faulty and "." is not held. In `quorum`, "q" has
- * a quorum. In `outage`, "o" marks the first outage, and "h" one in which the VIP was held. */
+ * a quorum. In `outage`, "o" marks the first outage if it has lost its holder, and "h" if not. */
 static const struct
 {
     const char *vip;
     const char *quorum;
     const char *outage;
 } CASES[] = {
-    {"ss...sssss", "qqqqqqqqqq", "          "}, {"ss.....sss", "qqqqqqqqqq", "  ooooo   "},
+    {"ss...sssss", "qqqqqqqqqq", "  hhh     "}, {"ss.....sss", "qqqqqqqqqq", "  ooooo   "},
     {"ss...sssss", "qq   qqqqq", "  ooo     "}, {"ssssssssss", "qq      qq", "          "},
-    {"ssffffffss", "qqqqqqqqqq", "          "}, {"ssffffssss", "qqqq    qq", "  hhhh    "},
+    {"ssffffffss", "qqqqqqqqqq", "  hhhhhh  "}, {"ssffffssss", "qqqq    qq", "  hhhh    "},
     {"sff....ffs", "qqqqqqqqqq", " oooooooo "}, {"s..s....ss", "qqqqqqqqqq", " ooooooo  "},
     {".......sss", "qqqqqqqqqq", "          "}, {"ss........", "qqqqqqqqqq", "  oooooooo"},
+    {"ss.sssssss", "qqqqqqqqqq", "          "},
 };
 
 static struct periods parse_periods(const char *text, char marker)
@@ -46,7 +48,9 @@ static void test_which_gaps_are_outages(void **state)
     FOR_ALL(row, CASES) {
         const struct uptime uptime = {parse_periods(row->vip, 's'), parse_periods(row->vip, 'f')};
         const struct periods watched = parse_periods(row->quorum, 'q');
-        const struct outage outage = outage_find(&uptime, &watched, (struct period){0, 10000}, FAILOVER_MS);
+        const struct outage_search search = {
+            .watched = &watched, .bounds = {0, 10000}, .failover_ms = FAILOVER_MS};
+        const struct outage outage = outage_find(&uptime, &search);
         char found[] = "          ";
 
         for (int64_t second = outage.period.from_ms / 1000; second < outage.period.until_ms / 1000;
@@ -145,6 +149,58 @@ static void test_a_step_of_the_clock_is_no_outage(void **state)
                     view.wall_ms + 1);
 }
 
+/* A node that has restarted claims that every VIP was served from the beginning. */
+static void test_a_vip_has_no_outage_before_it_was_added(void **state)
+{
+    struct cluster *cluster = *state;
+
+    cluster_pass(cluster, 20000);
+    const int64_t before_ms = cluster_view(cluster).wall_ms - 15000;
+    struct vip_spec spec = {.name = "late", .settings = cluster->table->vips[0].settings};
+    assert_int_equal(prefix_parse("10.0.0.51/24", &spec.address, nullptr), 0);
+    cluster_entry(cluster, &(struct command){.type = COMMAND_VIP_ADD,
+                                             .at_ms = cluster_view(cluster).wall_ms,
+                                             .vip_add = {.n_vips = 1, .vips = &spec}});
+    cluster_pass(cluster, 1000);
+    periods_add(&cluster->log->vips[1].uptime.served, (struct period){0, before_ms});
+    assert_recorded_ms(cluster, 0);
+}
+
+static void set_link(struct cluster *cluster, int node, bool is_up, unsigned then_ms)
+{
+    cluster->table->nodes[node].links[0].up = is_up;
+    cluster_pass(cluster, then_ms);
+}
+
+static void assert_outage_of_vip(const struct table *table, const char *name, uint32_t expected_ms)
+{
+    uint32_t sum_ms = 0;
+
+    FOR_FIRST(entry, table->history, table->n_history) {
+        sum_ms += outage_has_member(table, entry, name) ? entry->took_ms : 0;
+    }
+    assert_in_range(sum_ms + TOLERANCE_MS, expected_ms, expected_ms + 2 * TOLERANCE_MS);
+}
+
+static void test_each_vip_has_its_own_outage(void **state)
+{
+    struct cluster *cluster = *state;
+
+    cluster_add_vip(cluster, "web2", "10.0.0.51/24", 1);
+    cluster_add_vip(cluster, "later", "10.0.0.52/24", 2);
+    cluster_add_vip(cluster, "spared", "10.0.0.53/24", 0);
+    cluster_pass(cluster, 1000);
+    set_link(cluster, 1, false, 3000);
+    set_link(cluster, 2, false, 10000);
+    set_link(cluster, 1, true, 0);
+    set_link(cluster, 2, true, 0);
+    assert_recorded_ms(cluster, 13000 + 10000);
+    assert_outage_of_vip(cluster->table, "web", 13000);
+    assert_outage_of_vip(cluster->table, "web2", 13000);
+    assert_outage_of_vip(cluster->table, "later", 10000);
+    assert_outage_of_vip(cluster->table, "spared", 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -155,6 +211,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_holder_that_was_cut_off_does_not_refute_the_quorum,
                                         open_cluster, close_cluster),
         cmocka_unit_test_setup_teardown(test_a_step_of_the_clock_is_no_outage, open_cluster, close_cluster),
+        cmocka_unit_test_setup_teardown(test_a_vip_has_no_outage_before_it_was_added, open_cluster,
+                                        close_cluster),
+        cmocka_unit_test_setup_teardown(test_each_vip_has_its_own_outage, open_cluster, close_cluster),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

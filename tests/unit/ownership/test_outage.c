@@ -1,5 +1,5 @@
 /*
- * Tests how a node that acquires a VIP measures how long the VIP had no holder (ownership/holder/outage.c).
+ * Tests how a node that acquires a VIP measures how long the VIP had no holder (api/vip/service_log.c).
  * The cluster has the nodes a, b and c, and the ownership state machine under test runs on node a.
  */
 
@@ -44,14 +44,14 @@ static uint64_t count_outages(void)
     uint64_t n = 0;
 
     for (unsigned i = 0; i <= HISTOGRAM_BOUNDS; i++) {
-        n += core_get_outage_histogram(cluster->core)->counts[i];
+        n += cluster->log->unheld.counts[i];
     }
     return n;
 }
 
 static uint64_t get_total_outage_ms(void)
 {
-    return core_get_outage_histogram(cluster->core)->sum_us / 1000;
+    return cluster->log->unheld.sum_us / 1000;
 }
 
 static void test_adding_a_vip_is_not_an_outage(void **state)

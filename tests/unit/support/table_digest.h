@@ -257,6 +257,7 @@ static uint64_t digest_check(uint64_t hash, const struct check *check)
         hash = digest_number(digest_number(hash, check->replicas), check->unknown);
     }
     hash = check->is_unproven ? digest_number(hash, 1) : hash;
+    hash = check->recovered != 0 ? digest_number(hash, check->recovered) : hash; /* since format 11 */
     return digest_number(digest_number(digest_number(hash, check->changed), check->passing), check->failing);
 }
 
@@ -273,6 +274,9 @@ static uint64_t digest_history(uint64_t hash, const struct table *table, uint64_
     hash = entry->missed != 0 ? digest_number(hash, (uint64_t)entry->missed << 1 | entry->no_majority) : hash;
     if (entry->includes_takeover) { /* since format 9 */
         hash = digest_number(hash, entry->includes_takeover);
+    }
+    if (entry->is_ordinary || entry->gap_ms != 0) { /* since format 11 */
+        hash = digest_number(hash, (uint64_t)entry->gap_ms << 1 | entry->is_ordinary);
     }
     if (entry->lacks_report) { /* since format 9 */
         hash = digest_number(hash, 2);

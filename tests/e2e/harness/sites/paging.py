@@ -198,9 +198,9 @@ class PagingReferee(Referee):
     def _list_recorded_lengths(self):
         rows = [row for row in self.site.console.vipctl("history", "--limit", "0") if row["kind"] == "outage"]
         return [
-            Length("the history", row["subject"] if row["vips"] == 1 else ALL_VIPS, row["from"] / 1000, row["until"] / 1000,
-                   row.get("at_most", False))
+            Length("the history", vip, row["from"] / 1000, row["until"] / 1000, row.get("at_most", False))
             for row in rows
+            for vip in row["vips"]
             if row["until"] / 1000 > self.site.wall_monitored_at
         ]
 
