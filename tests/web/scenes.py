@@ -68,7 +68,7 @@ class Scene:
         self.add_problem("node", f"node {node['name']} is down since {at} (no heartbeats for {int(hours * 60)}m)", node=node["name"],
                          since_ms=since, effect="until the node is back, no other node can fail without an outage",
                          command=f"journalctl -u vipd  # on {node['name']}")  # fmt: skip
-        self.add_event(hours, "fence", node["name"], f"node {node['name']} failed (heartbeat timeout)", "warning")
+        self.add_event(hours, "fence", node["name"], f"node {node['name']} failed (heartbeat timeout)", "warning", part_of=f"{hours}")
 
     def move(self, vip, to, reason, hours=0.0, **more):
         """Moves the VIP to the node `to`, and records the move in the history."""
@@ -250,20 +250,20 @@ class Server:
 def add_history_of_a_day(scene):
     """Adds the history of a quiet day: one node failed at night, and another was drained in the morning."""
     a, b, c = (node["name"] for node in scene.nodes[:3])
-    scene.add_event(14.2, "fence", b, f"node {b} failed (heartbeat timeout)", "warning")
+    scene.add_event(14.2, "fence", b, f"node {b} failed (heartbeat timeout)", "warning", part_of="night")
     for vip in [vip for vip in scene.vips if vip["owner"] == b]:
-        scene.move(vip, a if scene.rng.random() < 0.5 else c, "crash", 14.2, held_ms=7, silent_ms=503)
+        scene.move(vip, a if scene.rng.random() < 0.5 else c, "crash", 14.2, gap_ms=510, part_of="night")
     scene.add_event(14.1, "admit", b, f"node {b} is back", "warning", over=True)
-    scene.add_event(6.5, "drain", c, f"node {c} is drained", who="uid 0 on web1")
+    scene.add_event(6.5, "drain", c, f"node {c} is drained", who="uid 0 on web1", part_of="morning")
     for i, vip in enumerate([vip for vip in scene.vips if vip["owner"] == c]):
-        scene.move(vip, (a, b)[i % 2], "drain", 6.499 - i / 3600, held_ms=3)
+        scene.move(vip, (a, b)[i % 2], "drain", 6.499 - i / 3600, held_ms=3, part_of="morning")
     scene.add_event(6.3, "undrain", c, f"node {c} is no longer drained", who="uid 0 on web1")
     for vip in scene.vips[:2]:
         scene.move(vip, c, "manual", 2.2, held_ms=4)
     scene.add_event(1.1, "vip-set", scene.vips[3]["name"], f"VIP {scene.vips[3]['name']}: prefer changed", who="uid 1000 on web2")
     until = int(scene.now - 9.7 * HOUR)
-    scene.add_event(9.7, "outage", "", "no quorum from 03:12:08 to 03:12:21; 8 VIPs were not held by any node", "critical",
-                    **{"from": until - 12900}, until=until, vips=8, took_ms=12900)  # fmt: skip
+    scene.add_event(9.7, "outage", "", "no quorum for a time; VIPs shop, api, mail and 5 more were down for 13 s", "critical",
+                    **{"from": until - 12900}, until=until, vips=[vip["name"] for vip in scene.vips], took_ms=12900)  # fmt: skip
     scene.move(scene.vips[4], b, "rebalance", 0.4, held_ms=3)
     return scene
 
@@ -304,12 +304,12 @@ def make_troubled_scene():
     add_checks(scene, "web4")
     scene.fail_node(b, 0.07)
     for vip in [vip for vip in scene.vips if vip["owner"] == b["name"]]:
-        scene.move(vip, a["name"], "crash", 0.0699, held_ms=6, silent_ms=498)
+        scene.move(vip, a["name"], "crash", 0.0699, gap_ms=504, part_of="0.07")
     c["status"] = "draining"
-    scene.add_event(0.001, "drain", c["name"], f"node {c['name']} is drained", who="uid 0 on web1")
+    scene.add_event(0.001, "drain", c["name"], f"node {c['name']} is drained", who="uid 0 on web1", part_of="now")
     leaving = [vip for vip in scene.vips if vip["owner"] == c["name"]]
     for vip in leaving[:1]:
-        scene.move(vip, "web4", "drain", 0.0008, held_ms=3)
+        scene.move(vip, "web4", "drain", 0.0008, held_ms=3, part_of="now")
     scene.add_problem("checks", "check haproxy fails on web4 since 09:12:44: no process haproxy", node="web4",
                       since_ms=scene.now - HOUR,
                       effect="shop and 1 more VIP cannot run on a node where the check fails",

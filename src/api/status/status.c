@@ -70,6 +70,7 @@ static void put_own(const struct api_call *call, struct value *result)
 
     value_fill(call->arena, result, "node %s, version %s, started_ms %jd, fence %s, fence_why %s?", daemon->node, VIPD_VERSION, daemon->started_ms,
                daemon->fence, daemon->fence_why);
+    value_fill(call->arena, result, "utc_offset %s", CLOCK_TEXT(call->view->wall_ms, "%z"));
 }
 
 struct value *api_show_daemon(const struct api_call *call)

@@ -37,6 +37,9 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     if (streq(key, "leader")) {
         return get_bool(row, key) ? "leader" : "";
     }
+    if (streq(key, "vips") && get_bool(row, "vips_unknown")) {
+        return "unknown";
+    }
     if (streq(key, "lease_ms") && get_uint(row, key) == 0) {
         return "-";
     }
@@ -84,7 +87,7 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
         snprintf(buf, TEXT_SIZE, "%s%s", role_of(row), get_bool(row, "leader") ? ", leader" : "");
     } else if (streq(key, "membership")) {
         snprintf(buf, TEXT_SIZE, "%s %.60s (%.60s)", streq(membership, "cleared") ? "out of service, since" : membership, AGO(since_ms), TIME(since_ms));
-    } else if (streq(key, "vips")) {
+    } else if (streq(key, "vips") && !get_bool(row, "vips_unknown")) {
         snprintf(buf, TEXT_SIZE, "%ju held, %ju owned", get_uint(row, "vips"), get_uint(row, "owns"));
     } else if (streq(key, "version") && has_text(row, key, "")) {
         return "not known yet";

@@ -1,5 +1,5 @@
-/* Renders the dialog that explains the state of one VIP, node or check. The fragment of the page's URL names
- * that object, so that users can share a link to the dialog. */
+/* Renders the dialog that explains the state of one VIP, node, check or service. The fragment of the page's URL
+ * names that object, so that users can share a link to the dialog. */
 
 const PLAN_ROWS_SHOWN_MAX = 8;
 
@@ -38,7 +38,7 @@ function createPlacementReasons(nodes) {
     );
 }
 
-/* Creates the list of the cluster's problems that concern one VIP or node. Returns null if there are none. */
+/* Creates the list of the cluster's problems that concern one object. Returns null if there are none. */
 function createProblemListFor(key, name) {
   const problems = model.status.problems.filter((problem) => problem[key] === name);
   return problems.length > 0
@@ -122,6 +122,7 @@ function createVipFacts(vip, explanation) {
     ["Why", vip.why || describeMoveReason(vip)],
     ["Kind", [describeKind(vip), vip.becoming_exclusive && ", but not on every node yet"]],
     ["Pinned", vip.pinned && [`to ${vip.pinned} until you run:`, unpin]],
+    ["Paused", describePause(vip)],
     ["Address", vip.address],
     ["Interface", vip.dev],
     ["Not serving", vip.serving_why],
@@ -132,22 +133,30 @@ function createVipFacts(vip, explanation) {
   ]);
 }
 
+const createHistorySection = (events) =>
+  createSection("History", createEventItems(groupEvents(events), { isLinked: false }), "events");
+
+const createUnknownItem = () => createReasonItem("calm", "unknown", `, because ${model.status.node} has no quorum`);
+
+/* Without a quorum, the planner knows only the past. The link still decides who holds a stateless VIP. */
+function createPlacementSection(vip, explanation) {
+  const isKnown = model.status.quorum || isServedWithoutQuorum(vip);
+  return createSection(
+    getHolder(vip) ? "Why it is on this node" : "Which node could hold it",
+    isKnown ? createPlacementReasons(explanation?.nodes ?? []) : [createUnknownItem()],
+  );
+}
+
 function createVipDetails(vip) {
   const explanation = getPartValue("explanation");
-  const history = vip.history.map((row) =>
-    createEventItem({ row, moves: row.kind === "move" ? [row] : [] }, { isLinked: false }),
-  );
   return [
     createProblemListFor("vip", vip.name),
     createVipFacts(vip, explanation),
     createReadinessSection(vip),
     createClientSection(vip),
-    createSection(
-      getHolder(vip) ? "Why it is on this node" : "Which node could hold it",
-      createPlacementReasons(explanation?.nodes ?? []),
-    ),
+    createPlacementSection(vip, explanation),
     createSection("Checks", (explanation?.checks ?? []).map(createCheckVerdict)),
-    createSection("History", history.reverse(), "events"),
+    createHistorySection(vip.history),
   ];
 }
 
@@ -185,8 +194,20 @@ function createPlanItems(plan) {
   ];
 }
 
+function createRequirementSection(node, canHold, checks) {
+  if (node.vips_unknown) {
+    return createSection("Whether this node can hold VIPs", [createUnknownItem()]);
+  }
+  return createSection(
+    canHold ? "This node can hold VIPs" : "This node cannot hold VIPs",
+    checks
+      .filter((check) => STATE_TONES[node.status] !== "bad" || !check.ok)
+      .map((check) => createReasonItem(check.ok ? "good" : "bad", "", check.text)),
+  );
+}
+
 function createNodeDetails({ node, can_hold: canHold, checks }) {
-  const isGone = STATE_TONES[node.status] === "bad" || node.status === "unknown";
+  const isGone = STATE_TONES[node.status] === "bad" || node.vips_unknown;
   const plan = isGone ? null : getPartValue("plan");
   const vipsLink = createElement(
     "a",
@@ -198,18 +219,13 @@ function createNodeDetails({ node, can_hold: canHold, checks }) {
     createFactList([
       ["Status", [createBadge(node.status), node.since_ms > 0 && [" ", createSinceText(node.since_ms)]]],
       ["Why", node.why],
-      ["VIPs", vipsLink],
+      ["VIPs", node.vips_unknown ? "unknown" : vipsLink],
       ["Role", `${node.witness ? "witness, " : ""}${node.role}${node.leader ? ", leader" : ""}`],
       ["Address", node.address],
       ["Version", node.version],
       ["Elsewhere", createNodePageLink(node)[0]],
     ]),
-    createSection(
-      canHold ? "This node can hold VIPs" : "This node cannot hold VIPs",
-      checks
-        .filter((check) => !isGone || !check.ok)
-        .map((check) => createReasonItem(check.ok ? "good" : "bad", "", check.text)),
-    ),
+    createRequirementSection(node, canHold, checks),
     plan && createSection("If this node fails", createPlanItems(plan)),
   ];
 }
@@ -230,11 +246,34 @@ function createCheckDetails(check) {
   ];
 }
 
-const DETAIL_CREATORS = { vip: createVipDetails, node: createNodeDetails, check: createCheckDetails };
+function createServiceDetails(service) {
+  const backends = listKnownBackends(service);
+  const history = getPartValue("history");
+  return [
+    createProblemListFor("service", service.name),
+    createFactList([
+      ["State", [createServiceBadge(backends), describeFailureOfAllBackends(service)]],
+      ["VIPs", service.vips.map((name) => [createDetailLink("vip", name), " "])],
+      ["Ports", formatServicePorts(service)],
+      ["Mode", service.mode],
+      ["Checked from", service.node && !service.local ? createDetailLink("node", service.node) : null],
+    ]),
+    createElement("h3", {}, "Backends"),
+    createBackendTable(backends),
+    Array.isArray(history) && createHistorySection(history),
+  ];
+}
+
+const DETAIL_CREATORS = {
+  vip: createVipDetails,
+  node: createNodeDetails,
+  check: createCheckDetails,
+  service: createServiceDetails,
+};
 
 function createDetails(kind) {
   const object = getPartValue("detail");
-  if (!object) {
+  if (!object || !model.status) {
     return createElement("p", {}, "…");
   }
   if (object.error) {
@@ -259,7 +298,7 @@ function renderDetailDialog() {
 
 /* Returns the kind and the name of the object that the page's URL names, or null. */
 function parseDetailUrl() {
-  const [, kind, name] = /^#(vip|node|check)\/(.+)$/.exec(location.hash) ?? [];
+  const [, kind, name] = /^#(vip|node|check|service)\/(.+)$/.exec(location.hash) ?? [];
   if (!kind) {
     return null;
   }

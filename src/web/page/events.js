@@ -1,11 +1,12 @@
 /* Renders the events of the last hour, day or week: a chart of the moves and configuration changes, and a
- * list with the newest event first. Events with a common cause share one line, as in `vipctl events`. */
+ * list with the newest event first. Events that the cluster has put into one group share a line. */
 
 const CHART_BARS = 96; /* number of bars in the chart; for a day, each bar covers 15 minutes */
 
 /* This table says which kind of object the subject of an event is, by the kind of the event. */
 const SUBJECT_KINDS = [
   ["check", /^(check|role)-/],
+  ["service", /^(service|backend)-/],
   ["vip", /^(vip|conflict|unit|not)-|^(move|outage|refused|accepted|reached|unreached|repaired)$/],
   ["node", /^(node-|fence|services-)|^(admit|clear|drain|undrain|leave|leader|links|return|takeover|voter|no-voter)$/],
 ];
@@ -91,33 +92,14 @@ function renderEventChart(events) {
   );
 }
 
-/* Returns whether a move has the same cause as a group of events. The cause is the failure or drain of the
- * node that the VIP left, or else an earlier move from the same node for the same reason. */
-function isMoveOfSameCause({ row, moves }, move) {
-  if (move.kind !== "move") {
-    return false;
-  }
-  if (moves.length > 0) {
-    return moves[0].from === move.from && moves[0].reason === move.reason;
-  }
-  return (
-    /^(fence|drain|leave)$/.test(row.kind) && row.subject === move.from && /^(crash|drain)$/.test(move.reason)
-  );
-}
-
-/* Groups events by their cause. `events` is sorted oldest first, and the groups are returned newest first. */
-function groupEventsByCause(events) {
-  const groups = [];
-  for (const event of events) {
-    /* Several recent groups are searched, because two nodes may fail at the same time. */
-    const group = groups.slice(0, 4).find((other) => isMoveOfSameCause(other, event));
-    if (group) {
-      group.moves.push(event);
-    } else {
-      groups.unshift({ row: event, moves: event.kind === "move" ? [event] : [] });
-    }
-  }
-  return groups;
+/* Folds the events that have the same `part_of`, and returns the groups newest first. An outage is recorded
+ * some time after its end, so the order of the history is not that of the times. */
+function groupEvents(events) {
+  const groups = Map.groupBy(events, (event) => event.part_of ?? event);
+  return [...groups.values()]
+    .map((rows) => ({ row: rows[0], moves: rows.filter((row) => row.kind === "move") }))
+    .sort((a, b) => a.row.at_ms - b.row.at_ms)
+    .reverse();
 }
 
 /* Summarises moves that have a common cause, for example as "25 VIPs moved to 11 nodes". */
@@ -166,16 +148,19 @@ function createSeverityBadge(event) {
   return isRecoveryEvent(event) ? createBadge("over", "good") : createElement("span");
 }
 
-/* Returns the durations that the daemon has measured. Each says what it covers, because none of a move's
- * durations is the whole gap that clients saw. */
-function listEventDurations({ row, moves }) {
-  const heldMs = moves.length === 1 ? moves[0].held_ms : undefined;
-  const verb = row.kind === "outage" ? "lasted" : "took";
-  return [
-    row.silent_ms !== undefined && `no heartbeat for ${formatPreciseDuration(row.silent_ms)}`,
-    heldMs !== undefined && `held ${formatPreciseDuration(heldMs)} after the move began`,
-    row.took_ms !== undefined && `${verb} ${row.at_most ? "at most " : ""}${formatPreciseDuration(row.took_ms)}`,
-  ];
+/* Returns how long an event took. For a failover, that is the longest gap that the clients of its VIPs had. */
+function describeEventDuration({ row, moves }) {
+  const gaps = moves.flatMap((move) => move.gap_ms ?? []);
+  if (gaps.length > 0) {
+    return `clients had a gap of up to ${formatPreciseDuration(Math.max(...gaps))}`;
+  }
+  if (moves.length === 1 && moves[0].held_ms !== undefined && !isFaultEvent(moves[0])) {
+    return `held ${formatPreciseDuration(moves[0].held_ms)} after the move began`;
+  }
+  if (row.kind === "outage") {
+    return `from ${formatClockTime(row.from, true)} to ${formatClockTime(row.until, true)}`;
+  }
+  return row.took_ms !== undefined && `took ${formatPreciseDuration(row.took_ms)}`;
 }
 
 function createEventItem(group, { isLinked }) {
@@ -184,17 +169,13 @@ function createEventItem(group, { isLinked }) {
   const movedVips = moves.map((move) => move.subject);
   const notes = [
     moves.length > 1 && formatNameList(movedVips, SIMILAR_SHOWN_MAX),
-    ...listEventDurations(group),
+    describeEventDuration(group),
     row.who && `by ${row.who}`,
   ];
   return createElement(
     "li",
     {},
-    createElement(
-      "time",
-      { datetime: new Date(row.at_ms).toISOString(), title: new Date(row.at_ms).toLocaleString() },
-      formatClockTime(row.at_ms, true),
-    ),
+    createTimeElement(row.at_ms, formatClockTime(row.at_ms, true)),
     createElement(
       "div",
       { class: "text" },
@@ -205,23 +186,17 @@ function createEventItem(group, { isLinked }) {
   );
 }
 
-/* Creates the items for groups of events, with a heading before each earlier day. */
-function createEventItems(groups) {
-  const items = [];
-  let lastDay = formatDate(Date.now());
-  for (const group of groups) {
-    const day = formatDate(group.row.at_ms);
-    if (day !== lastDay) {
-      items.push(createElement("li", { class: "day" }, day));
-    }
-    lastDay = day;
-    items.push(createEventItem(group, { isLinked: true }));
-  }
-  return items;
+/* Creates the items for groups of events, with a heading before each day. */
+function createEventItems(groups, options) {
+  const days = Map.groupBy(groups, (group) => formatDate(group.row.at_ms));
+  return [...days].flatMap(([day, groupsOfDay]) => [
+    createElement("li", { class: "day" }, day),
+    ...groupsOfDay.map((group) => createEventItem(group, options)),
+  ]);
 }
 
 function renderEventList(events) {
-  const groups = groupEventsByCause(events).filter(
+  const groups = groupEvents(events).filter(
     (group) => view.showsAllEvents || group.moves.length > 0 || group.row.severity !== "info",
   );
   const moves = formatCount(events.filter((event) => event.kind === "move").length, "move");
@@ -230,7 +205,7 @@ function renderEventList(events) {
   getElement("event-more").hidden = groups.length <= view.eventLines;
   renderChildren(
     getElement("event-list"),
-    createEventItems(groups.slice(0, view.eventLines)),
+    createEventItems(groups.slice(0, view.eventLines), { isLinked: true }),
     groups.length === 0 && createElement("li", { class: "none" }, `${nothing} in the last ${view.period}.`),
   );
 }

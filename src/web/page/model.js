@@ -44,6 +44,7 @@ function listDetailRequests({ kind, name }) {
     vip: { detail: request("vips/"), explanation: request("explain/vip/") },
     node: { detail: request("explain/node/"), plan: request("plan?fail=") },
     check: { detail: request("checks/") },
+    service: { detail: request("services/"), history: request(`history?limit=${EVENT_LINES_DEFAULT}&service=`) },
   }[kind];
 }
 
@@ -63,7 +64,8 @@ function listRequests() {
 
 /* The server may respond from its cache, but not with data from before the last change of the cluster. */
 async function fetchApiJson({ path, acceptsErrors }) {
-  const response = await fetch(`api/${path}`, {
+  /* The base leaves out a password in the page's URL, which fetch() would reject. */
+  const response = await fetch(new URL(`api/${path}`, location.origin + location.pathname), {
     headers: { "Cache-Control": "max-age=2" },
     cache: "no-store",
     signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),

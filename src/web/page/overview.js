@@ -186,8 +186,7 @@ const createFigure = (name, value, rest) =>
   );
 
 function createOutageFigure(status) {
-  /* During an upgrade, the leader may return events of every kind. */
-  const outages = getPartValue("outages")?.filter((event) => event.kind === "outage");
+  const outages = getPartValue("outages");
   const name = `Outages, last ${view.period}`;
   if (!outages) {
     return createFigure(name, "?", "");
@@ -282,6 +281,13 @@ function formatNodeRole(node, isCompact) {
 
 const createSinceText = (ms) => [`since ${formatTimeOrDate(ms)} (`, createAgeElement(ms), ")"];
 
+function describeVipsOfNode(node) {
+  if (node.witness) {
+    return "witness";
+  }
+  return node.vips_unknown ? "VIPs unknown" : formatCount(node.vips, "VIP");
+}
+
 function createNodeCard(node, isCompact) {
   const showsSince = node.since_ms > 0 && (!isCompact || node.status !== "up");
   return createElement(
@@ -294,7 +300,7 @@ function createNodeCard(node, isCompact) {
       createElement(
         "span",
         { class: "what" },
-        node.witness ? "witness" : formatCount(node.vips, "VIP"),
+        describeVipsOfNode(node),
         formatNodeRole(node, isCompact),
       ),
       showsSince ? createElement("span", { class: "what" }, createSinceText(node.since_ms)) : null,
@@ -407,22 +413,35 @@ const createBackendRows = (backend) => [
     : null,
 ];
 
-function createServiceCard(service) {
-  const backends = service.backends.map((row) => ({ ...row, state: getKnownResult(service, row.state) }));
-  const ports = [...service.ports, ...(service.port_ranges ?? [])];
+const listKnownBackends = (service) =>
+  service.backends.map((row) => ({ ...row, state: getKnownResult(service, row.state) }));
+const createBackendTable = (backends) =>
+  createTable(["Backend", "State", "Connections"], backends.map(createBackendRows));
+const formatServicePorts = (service) =>
+  `${[...service.ports, ...(service.port_ranges ?? [])].join(", ")}/${service.protocol}`;
+
+function describeFailureOfAllBackends(service) {
+  if (!service.all_failed || service.local) {
+    return "";
+  }
   const policyEffect = service.on_all_failed === "refuse" ? "clients are refused" : "all backends are used";
-  const allFailedEffect = service.primary_unknown ? "the last primary keeps its clients" : policyEffect;
+  const effect = service.primary_unknown ? "the last primary keeps its clients" : policyEffect;
+  return ` · every backend fails its check, so ${effect}`;
+}
+
+function createServiceCard(service) {
+  const backends = listKnownBackends(service);
   return createElement(
     "li",
     { class: "aged" },
-    createElement("div", { class: "name" }, service.name, createServiceBadge(backends)),
+    createElement("div", { class: "name" }, createDetailLink("service", service.name), createServiceBadge(backends)),
     createElement(
       "p",
       { class: "what" },
-      `Port ${ports.join(", ")}/${service.protocol} of ${service.vips.join(", ")}`,
-      service.all_failed && !service.local ? ` · every backend fails its check, so ${allFailedEffect}` : "",
+      `Port ${formatServicePorts(service)} of ${service.vips.join(", ")}`,
+      describeFailureOfAllBackends(service),
     ),
-    createTable(["Backend", "State", "Connections"], backends.map(createBackendRows)),
+    createBackendTable(backends),
   );
 }
 

@@ -12,7 +12,10 @@ function renderPage() {
     return;
   }
   renderChildren(getElement("cluster"), status.cluster);
-  renderChildren(getElement("source"), `As seen from node ${status.node} · vipd ${status.version}`);
+  renderChildren(
+    getElement("source"),
+    `As seen from node ${status.node} · vipd ${status.version} · times in ${formatTimeZone()}`,
+  );
   renderHealthSummary(status);
   renderOperationsInProgress(status);
   renderNodeList(status);

@@ -79,13 +79,40 @@ const formatNameList = (names, max) =>
 const buildDetailUrl = (kind, name) => `#${kind}/${encodeURIComponent(name)}`;
 const createDetailLink = (kind, name) => createElement("a", { href: buildDetailUrl(kind, name) }, name);
 const padTwoDigits = (n) => String(n).padStart(2, "0");
-const formatClockTime = (ms, seconds) => {
-  const at = new Date(ms);
-  return `${padTwoDigits(at.getHours())}:${padTwoDigits(at.getMinutes())}${seconds ? ":" + padTwoDigits(at.getSeconds()) : ""}`;
-};
-const formatDate = new Intl.DateTimeFormat("en", { weekday: "long", day: "numeric", month: "long" }).format;
-const formatShortDate = new Intl.DateTimeFormat("en", { day: "numeric", month: "short" }).format;
-const formatWeekday = new Intl.DateTimeFormat("en", { weekday: "short" }).format;
+
+/* The cluster's messages contain times of day, so the page shows all times in the cluster's zone. The browser's
+ * zone serves if the status names none. */
+function getUtcOffsetMinutes() {
+  const [, sign, hours, minutes] = /^([+-])(\d\d)(\d\d)$/.exec(model.status?.utc_offset) ?? [];
+  if (!sign) {
+    return -new Date().getTimezoneOffset();
+  }
+  return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes));
+}
+
+function formatTimeZone() {
+  const offset = getUtcOffsetMinutes();
+  const size = Math.abs(offset);
+  return `UTC${offset < 0 ? "-" : "+"}${padTwoDigits(Math.floor(size / 60))}:${padTwoDigits(size % 60)}`;
+}
+
+function createTimeFormatter(options) {
+  const { format } = new Intl.DateTimeFormat("en", { ...options, hourCycle: "h23", timeZone: "UTC" });
+  return (ms) => format(ms + getUtcOffsetMinutes() * 60000);
+}
+
+const formatMinutes = createTimeFormatter({ hour: "2-digit", minute: "2-digit" });
+const formatSeconds = createTimeFormatter({ hour: "2-digit", minute: "2-digit", second: "2-digit" });
+const formatClockTime = (ms, hasSeconds) => (hasSeconds ? formatSeconds(ms) : formatMinutes(ms));
+const formatDate = createTimeFormatter({ weekday: "long", day: "numeric", month: "long" });
+const formatShortDate = createTimeFormatter({ day: "numeric", month: "short" });
+const formatWeekday = createTimeFormatter({ weekday: "short" });
+const createTimeElement = (ms, text) =>
+  createElement(
+    "time",
+    { datetime: new Date(ms).toISOString(), title: `${formatDate(ms)}, ${formatSeconds(ms)} ${formatTimeZone()}` },
+    text,
+  );
 const formatTimeOrDate = (ms) =>
   formatDate(ms) === formatDate(Date.now()) ? formatClockTime(ms) : formatShortDate(ms);
 
@@ -111,14 +138,7 @@ function formatPreciseDuration(ms) {
 }
 
 const formatAge = (ms) => (Date.now() - ms < 5000 ? "now" : formatRoughDuration(Date.now() - ms));
-const createAgeElement = (ms) =>
-  ms > 0
-    ? createElement(
-        "time",
-        { datetime: new Date(ms).toISOString(), title: new Date(ms).toLocaleString() },
-        formatAge(ms),
-      )
-    : "";
+const createAgeElement = (ms) => (ms > 0 ? createTimeElement(ms, formatAge(ms)) : "");
 
 /* vipctl has the same phrases in cli/output/phrases.c. Codes that are plain words need no entry. */
 const MOVE_REASONS = {
@@ -165,7 +185,7 @@ const createToneSymbol = (is) =>
   createElement("span", { class: "sign", "aria-hidden": "true" }, TONE_SYMBOLS[is] || "!");
 
 /* Splits a message into DOM children, in which the first occurrence of `name` is a link to the details of
- * that VIP, node or check. */
+ * that VIP, node, check or service. */
 function linkNameInMessage(text, kind, name) {
   const at = kind && name ? new RegExp(`(?<![\\w.-])${name.replace(/\W/g, "\\$&")}(?![\\w-])`).exec(text) : null;
   return at

@@ -21,9 +21,10 @@ const getHolder = (vip) => (vip.state === "held" ? vip.owner : null);
 const describeHolder = (vip) => getHolder(vip) ?? (vip.state === "unknown" ? "unknown" : "nobody");
 const describeKind = (vip) => (vip.stateless ? "stateless" : "exclusive");
 const sumClients = (vip, key) => (vip.clients ?? []).reduce((sum, port) => sum + port[key], 0);
+const isPaused = (vip) => vip.paused_until_ms > 0;
 const isHeldButNotServing = (vip) => vip.state === "held" && vip.serving === false;
 const isVipHealthy = (vip) =>
-  vip.state === "held" && vip.reached !== false && vip.serving !== false && !vip.failing;
+  vip.state === "held" && vip.reached !== false && (isPaused(vip) || (vip.serving !== false && !vip.failing));
 
 const compareAsText = (read) => (a, b) => nameCollator.compare(read(a), read(b));
 
@@ -41,16 +42,40 @@ const VIP_ORDERS = {
   reason: compareAsText((vip) => vip.reason),
 };
 
+/* Returns the state as the table shows it. */
+function describeVipState(vip) {
+  if (vip.reached === false) {
+    return "unreachable";
+  }
+  if (vip.state === "held" && isPaused(vip)) {
+    return "paused";
+  }
+  return isHeldButNotServing(vip) ? "not serving" : vip.state;
+}
+
+const hasVipState = (vip, state) => vip.state === state || describeVipState(vip) === state;
+
+/* Returns the test for one word of the filter. The name of a node, a kind or a state means exactly that, or
+ * the VIP or group with that name. Any other word may be a part of a name or an address. */
+function createWordTest(word) {
+  const states = [...getElement("vip-state").options].map((option) => option.value);
+  const nodes = model.status.nodes.map((node) => node.name.toLowerCase());
+  const listNames = (vip) => [vip.name, getHolder(vip) ?? "", vip.group ?? ""].map((name) => name.toLowerCase());
+  if ([...states, ...nodes, "stateless", "exclusive"].includes(word)) {
+    return (vip) => listNames(vip).includes(word) || describeKind(vip) === word || hasVipState(vip, word);
+  }
+  return (vip) => [...listNames(vip), vip.address].some((text) => text.includes(word));
+}
+
 function filterAndSortVips(vips) {
-  const words = getElement("vip-text").value.toLowerCase().split(/\s+/).filter(Boolean);
+  const words = getElement("vip-text").value.toLowerCase().match(/not serving|\S+/g) ?? [];
+  const tests = words.map(createWordTest);
   const state = getElement("vip-state").value;
-  const getSearchText = (vip) =>
-    `${vip.name} ${vip.address} ${getHolder(vip) ?? ""} ${vip.group ?? ""}`.toLowerCase();
   const direction = view.isDescending ? -1 : 1;
   return vips
-    .filter((vip) => !state || vip.state === state)
+    .filter((vip) => !state || hasVipState(vip, state))
     .filter((vip) => !view.holder || getHolder(vip) === view.holder)
-    .filter((vip) => words.every((word) => getSearchText(vip).includes(word)))
+    .filter((vip) => tests.every((matches) => matches(vip)))
     .sort((a, b) => direction * VIP_ORDERS[view.sortedBy](a, b));
 }
 
@@ -75,6 +100,9 @@ function describeVipProblem(vip) {
   if (vip.state === "unheld" || vip.reached === false) {
     return vip.why;
   }
+  if (isPaused(vip)) {
+    return null;
+  }
   if (isHeldButNotServing(vip)) {
     return vip.serving_why;
   }
@@ -82,17 +110,17 @@ function describeVipProblem(vip) {
 }
 
 function createVipStateBadge(vip) {
-  if (vip.reached === false) {
-    return createBadge("unreachable", "bad");
-  }
-  if (isHeldButNotServing(vip)) {
-    return createBadge("not serving", "bad");
+  if (describeVipState(vip) !== vip.state) {
+    return createBadge(describeVipState(vip), STATE_TONES[describeVipState(vip)] ?? "bad");
   }
   /* The row's reason says that there is no quorum. */
   return isServedWithoutQuorum(vip) ? createBadge("held", STATE_TONES.moving) : createBadge(vip.state);
 }
 
 const formatVipUnits = (vip) => `${vip.unit.join(", ")}${vip.unit_state ? ` (${vip.unit_state})` : ""}`;
+
+const describePause = (vip) => (isPaused(vip) ? `${formatRoughDuration(vip.pause_left_ms)} left` : null);
+const describeVipReason = (vip) => describePause(vip) ?? (vip.why || describeMoveReason(vip));
 
 function createVipRow(vip) {
   const why = describeVipProblem(vip);
@@ -112,7 +140,7 @@ function createVipRow(vip) {
     createElement("td", { "data-of": "state" }, createVipStateBadge(vip)),
     createElement("td", { "data-of": "since" }, createAgeElement(vip.state_since_ms)),
     createElement("td", { "data-of": "clients", "data-none": !clients }, clients),
-    createElement("td", { "data-of": "reason", class: why ? "why" : null }, why || vip.why || describeMoveReason(vip)),
+    createElement("td", { "data-of": "reason", class: why ? "why" : null }, why || describeVipReason(vip)),
   );
 }
 

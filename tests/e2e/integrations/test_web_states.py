@@ -19,7 +19,7 @@ pytestmark = [needs_browser, pytest.mark.weight(2)]
 
 GREY = "8a939e"
 N_LOADED_EVENTS = 2000
-RECORDED_OUTAGE_MS = 4500  # The history omits an outage that is not a second longer than an ordinary failover.
+RECORDED_OUTAGE_MS = 4500  # A shorter outage is an ordinary failover.
 PROXY_CONFIG = """daemon off;
 user root;
 pid {folder}/nginx.pid;
@@ -59,7 +59,7 @@ def cluster():
         cluster["b"].kill()
         wait_for_long_outage(a)
         a.vipctl("undrain", "a")
-        eventually(lambda: list_outages(a), what="the outage is recorded", every=0.1)
+        eventually(lambda: all(list_outages(a, "--vip", name) for name in ("web", "mail")), what="the outage is recorded", every=0.1)
         a.vipctl("vip", "add", cluster.vip4(3), "--name", "cache", "--nodes", "a", "--require", "app", "--wait")
         a.vipctl("vip", "set", "mail", "--nodes", "a,c")
         cluster.move("mail", cluster["c"])
@@ -97,13 +97,12 @@ def has_grey_icon(chrome):
 
 
 def test_dialog_lists_an_outage_that_the_vip_has_shared(cluster, web, chrome):
-    (outage,) = list_outages(cluster["a"])
-    assert outage["vips"] == 2
     for name in ("web", "mail"):
+        outage, *_ = list_outages(cluster["a"], "--vip", name)
+        assert name in outage["vips"] and set(outage["vips"]) <= {"web", "mail"}
         open_page(chrome, f"{web.url}#vip/{name}")
         assert outage["text"] in wait_element_shows(chrome, "#detail", "History")
         assert outage["text"] in [row["text"] for row in cluster["a"].vipctl("vip", "show", name)["history"]]
-        wait_element_shows(chrome, "#detail .events", "lasted", "no heartbeat for")
     open_page(chrome, f"{web.url}#vip/proxy")
     assert outage["text"] not in wait_element_shows(chrome, "#detail", "History")
 
@@ -200,7 +199,7 @@ def test_section_with_selected_text_is_updated(cluster, web, chrome):
 
 
 @pytest.mark.release
-def test_node_without_a_quorum_knows_no_checks_and_backends(chrome):
+def test_node_without_a_quorum_knows_nothing_of_the_others(chrome):
     with Cluster(3, profile=CALM) as cluster, scenes.Web(VIPCTL, cluster["a"].control) as web:
         a = cluster.start().wait_formed()["a"]
         a.vipctl("check", "add", "app", "--process", "vipd", "--every", "200ms")
@@ -214,8 +213,12 @@ def test_node_without_a_quorum_knows_no_checks_and_backends(chrome):
         wait_element_shows(chrome, "#check-table", "b: unknown", "c: unknown")
         assert " up" not in wait_element_shows(chrome, "#service-list", "unknown")
         wait_element_shows(chrome, "#health", "Backends up\n?")
-        wait_element_shows(chrome, "#detail", "Held by\nunknown")
+        assert "chosen" not in wait_element_shows(chrome, "#detail", "Held by\nunknown", "Which node could hold it")
         wait_element_shows(chrome, "#live", "live")
+        eventually(lambda: get_element_text(chrome, "#node-list").count("VIPs unknown"), 2)
+        assert [line.split()[-2] for line in a.vipctl_raw("status").stdout.splitlines() if line.startswith(("b ", "c "))] == ["unknown"] * 2
+        open_page(chrome, f"{web.url}#node/b")
+        assert "cannot hold" not in wait_element_shows(chrome, "#detail", "VIPs\nunknown")
 
 
 def test_nobody_holds_a_vip_that_is_down(cluster, web, chrome):
