@@ -18,7 +18,7 @@ START_GAP_S = 2  # Sites that boot at the same moment would stall each other.
 POLL_S = 0.2
 SUMMARY_CHARS_MAX = 200
 
-Run = collections.namedtuple("Run", "seed process log start")
+Run = collections.namedtuple("Run", "seed plot process log start")
 
 
 def select_seeds(first, count, plots):
@@ -38,16 +38,16 @@ def summarize(code, text):
 def start_story(seed, options, folder):
     """The story gets its own processes and /run, so that the kernel removes whatever it leaves."""
     log = folder / f"{seed}.log"
-    command = [sys.executable, isolation.__file__, TOP / "tests" / "nemesis", "--site", "--seed", seed, *options]
+    command = [sys.executable, isolation.__file__, TOP / "tests" / "nemesis", "--seed", seed, *options]
     with open(log, "wb") as file:
         process = spawn(command, by="TERM", stdin=subprocess.DEVNULL, stdout=file, stderr=subprocess.STDOUT)
-    return Run(seed, process, log, time.monotonic())
+    return Run(seed, get_plot(seed) if "--site" in options else "outages", process, log, time.monotonic())
 
 
 def report_story(run):
     """Prints the line of a story that has ended, and returns its result."""
     result, reason = summarize(run.process.returncode, run.log.read_text(errors="replace"))
-    line = f"{run.seed} {get_plot(run.seed):13} {time.monotonic() - run.start:4.0f} s  {result}  {reason[:SUMMARY_CHARS_MAX]}"
+    line = f"{run.seed} {run.plot:13} {time.monotonic() - run.start:4.0f} s  {result}  {reason[:SUMMARY_CHARS_MAX]}"
     print(line.rstrip(), flush=True)
     return result
 
