@@ -343,6 +343,15 @@ static bool are_units_starting(const struct tracked_port *port, const struct por
            sample->now_ms < port->tenure.ready_ms + START_MAX_MS;
 }
 
+/* A UDP server need not reply, so its silence is no failure. But it no longer shows that the port works. */
+static bool is_silent(const struct tracked_port *port)
+{
+    const struct port_tenure *tenure = &port->tenure;
+
+    return !port->has_probe && tenure->waiting_ms != 0 &&
+           tenure->attempted_ms >= tenure->waiting_ms + PORT_SETTLE_MS;
+}
+
 static void judge_holder(struct tracked_port *port, const struct port_sample *sample)
 {
     struct port_tenure *tenure = &port->tenure;
@@ -366,6 +375,9 @@ static void judge_holder(struct tracked_port *port, const struct port_sample *sa
     if (sign == PORT_SIGN_PROBE_ANSWERED && port->sign == PORT_SIGN_CLIENT_ANSWERED &&
         tenure->served_ms != 0) {
         sign = port->sign; /* The end of a doubt is not worth a log entry. */
+    }
+    if (sign == PORT_SIGN_CLIENT_ANSWERED && is_silent(port)) {
+        sign = PORT_SIGN_NONE;
     }
     if (sample->is_paused) {
         tenure->paused_ms = now_ms;

@@ -52,7 +52,7 @@ static const struct story STORIES[] = {
     {"a container stops",                         0, 0, "H", "ff-",       ".",         "c",    "wwwwwF"},
     {"a server moves into a container",           0, 0, "H", "**f",       ".",         "ccc.", "wwwwwwwwww"},
     {"a name server replies from elsewhere",     53, 0, "H", "e",         ".",         "c",    "???FF"},
-    {"a UDP server falls silent",               123, 0, "H", "**1",       ".",         "c",    "wwwwwwww"},
+    {"a UDP server falls silent",               123, 0, "H", "**1",       ".",         "c",    "wwwwwwww??"},
     {"a server that never replies stops",       514, 0, "H", "11-----1",  ".",         "c",    "?????FFFFF?"},
 
     {"a standby's server stops",         0, EVERYWHERE, "s", "**-----*",  ".",         ".",    "wwwwwwww"},
