@@ -248,6 +248,7 @@ const char *vipd_version(void);
  *   vip.move: vips: [one], to?, from?: refused with 7 when the VIP is on another node -> the same
  *   vip.announce: vips: [one] -> {changed, vips}; passed on to the VIP's owner
  *   vip.enable, vip.disable: vips: names -> the same, and unchanged
+ *   vip.pause, vip.resume: vips: names, and for a pause for_ms? -> {changed, vips, wait}; both apply to whole groups
  *   group.set: name, set: {stateless} -> the same
  *   drain, undrain: node -> the same
  *   apply: text: [pieces], name?, if_rev?, when_free?, prune?, undo? -> {changed, revision, changes, add, change, delete, wait};

@@ -158,6 +158,7 @@ struct api_scratch
     struct move moves[VIPS_MAX];
     struct vip_spec specs[API_VIPS_MAX];
     uint64_t taken[VIPS_MAX / 64];
+    uint16_t slots[VIPS_MAX];
     struct cluster_document document;
     char kept[KEPT_BYTES_MAX];
     struct table sandbox; /* a copy of the table, to try moves on */

@@ -62,7 +62,12 @@ struct unit_item
         uint8_t
             has_deadline; /* 1 if the unit is killed at the end of the message's lease; used in requests */
     };
-    uint8_t must_kill; /* 1 if the unit has had its time to stop; used in requests */
+    union
+    {
+        uint8_t must_kill; /* 1 if the unit has had its time to stop; used with UNIT_ORDER_STOP */
+        /* With UNIT_ORDER_RUN, 1 leaves the start to a person. The unit still ends with the lease. */
+        uint8_t must_not_start;
+    };
 };
 
 struct unit_message

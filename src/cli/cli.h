@@ -401,6 +401,8 @@ int run_vip_show(struct cli *cli);
 int run_vip_move(struct cli *cli);
 int run_vip_enable(struct cli *cli);
 int run_vip_disable(struct cli *cli);
+int run_vip_pause(struct cli *cli);
+int run_vip_resume(struct cli *cli);
 int run_group_list(struct cli *cli);
 int run_group_show(struct cli *cli);
 int run_group_set(struct cli *cli);

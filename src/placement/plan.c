@@ -5,6 +5,7 @@
  *         A VIP whose move has failed at its provider or in its units belongs where it worked (plan_provider.c).
  *         A managed VIP whose only allowed node is drained goes there all the same (table/managed.h).
  *         A stateless VIP stays with a silent or fenced owner that still serves it (plan_absent.c).
+ *         A paused VIP stays with an owner that can hold it, unless somebody has asked for a move (table/vip/pause.h).
  *      2. Only nodes that are able come into question: admitted, no witness, staying (neither drained nor leaving), in
  *         the VIP's set of nodes, with an interface for the address that is up, and passing each check that the VIP
  *         requires (its owner: not failing one); nor did its kernel refuse the address, nor was the VIP out of reach there, and somebody in its subnet has
@@ -306,6 +307,21 @@ static void put_where_served(struct plan *plan, int unit)
     plan->scratch->aux[unit] |= PLAN_KEPT | PLAN_CROWDED;
 }
 
+static bool stays_for_pause(const struct plan *plan, int unit)
+{
+    bool is_paused = false;
+
+    FOR_UNIT(vip, plan, unit) {
+        is_paused |= vip_is_paused(&plan->table->vips[vip]);
+    }
+    if (!is_paused || !is_at_home(plan, unit)) {
+        return false;
+    }
+    uint64_t others = plan->scratch->able[unit] & plan->open & ~(1ull << plan_home(plan, unit));
+    return !plan_in(others, plan_pin(plan, unit)) && !plan_in(plan_forbidden(plan, unit), plan_home(plan, unit)) &&
+           !is_returning(plan, unit) && !(has_link_holdings(plan->input) && is_served_by_link(plan, unit));
+}
+
 static bool is_at_rest(const struct plan *plan, int unit)
 {
     return is_at_home(plan, unit) && !plan_in(plan->scratch->able[unit] & plan->open, plan_pin(plan, unit)) &&
@@ -418,6 +434,7 @@ void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, s
     set_costs(ret);
     plan_units(ret);
     put_fixed(ret);
+    for_undecided(ret, stays_for_pause, put_with_owner);
     for_undecided(ret, any, plan_exclude_doubting_nodes);
     plan_exclude_stopped_nodes(ret);
     for_undecided(ret, any, put_at_fallback_node);

@@ -78,7 +78,7 @@ bool plan_released(const struct plan *plan, int vip)
     if (release == 0 || plan_on_node(plan->input, at->owner) == CONDITION_NOT_ADMITTED) {
         return false;
     }
-    return plan_check_fails(table, release, at->owner);
+    return plan_check_fails(table, release & ~pause_get_ignored_checks(table, at), at->owner);
 }
 
 void plan_exclude_doubting_nodes(struct plan *plan, int unit)
@@ -116,7 +116,8 @@ enum condition_kind plan_checked(const struct plan *plan, int vip, int node)
     uint64_t barring = role_bar_find_checks(plan->table, at, node);
     char name[DEV_SIZE];
 
-    if (plan_check_fails(plan->table, table_checks_of(plan->table, at) & ~barring, node)) {
+    uint64_t excused = node == at->owner ? pause_get_ignored_checks(plan->table, at) : 0;
+    if (plan_check_fails(plan->table, table_checks_of(plan->table, at) & ~barring & ~excused, node)) {
         return CONDITION_CHECK_FAILS;
     }
     if (track_find_down_interface(plan->table, at, node, node == at->owner, name)) {

@@ -50,7 +50,9 @@ static bool can_carry_vip(const struct plan *plan, const struct vip *vip, int no
 
 static bool passes_release_checks(const struct table *table, const struct vip *vip, int node)
 {
-    FOR_BITS(slot, last_resort_get_excluding_checks(table, vip)) {
+    uint64_t excused = node == vip->owner ? pause_get_ignored_checks(table, vip) : 0;
+
+    FOR_BITS(slot, last_resort_get_excluding_checks(table, vip) & ~excused) {
         const struct check *check = &table->checks[slot];
 
         if (node == vip->owner ? plan_in(check->failing, node) : !plan_in(check->passing, node)) {

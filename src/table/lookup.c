@@ -346,6 +346,7 @@ static uint64_t find_passing_nodes(const struct table *table, const struct vip *
 {
     nodes = track_filter_nodes_with_interfaces_up(table, vip, nodes);
     uint64_t owner = vip->owner == SLOT_NONE ? 0 : nodes & 1ull << vip->owner;
+    uint64_t excused = pause_get_ignored_checks(table, vip);
 
     FOR_BITS(slot, table_checks_of(table, vip) & table->required) {
         const struct check *check = &table->checks[slot];
@@ -354,7 +355,7 @@ static uint64_t find_passing_nodes(const struct table *table, const struct vip *
         owner &= ~check->bar.barred;
         if (!has_bit(ignored_checks, slot)) {
             nodes &= check->passing & ~check->bar.contenders;
-            owner &= ~check->failing;
+            owner &= has_bit(excused, slot) ? UINT64_MAX : ~check->failing;
         }
     }
     return nodes | owner;

@@ -75,7 +75,8 @@ struct unit
     bool is_recorded; /* The unit has a file in STARTED_DIR. */
     bool is_start_queued;
     bool is_stop_queued;
-    bool must_kill; /* The daemon has asked to kill the unit if it is still stopping. */
+    bool must_kill;      /* The daemon has asked to kill the unit if it is still stopping. */
+    bool must_not_start; /* see struct unit_item */
     bool is_killed;
     bool is_expired;   /* The unit has been killed at its deadline. */
     bool may_continue; /* see struct unit_item */
@@ -182,6 +183,7 @@ static void store_unit_request(struct server *server, const struct unit_item *it
         forbid_continuation(unit);
     }
     unit->must_kill = unit->order == UNIT_ORDER_STOP && item->must_kill != 0;
+    unit->must_not_start = unit->order == UNIT_ORDER_RUN && item->must_not_start != 0;
     switch (unit->order) {
     case UNIT_ORDER_KEEP:
         break;
@@ -333,8 +335,10 @@ static int start_unit_once(struct server *server, struct unit *unit)
     if (err < 0) {
         return err;
     }
-    fprintf(stderr, "starting %s\n", unit->name);
-    err = systemd_start_unit(server->bus, unit->name);
+    if (!unit->must_not_start) {
+        fprintf(stderr, "starting %s\n", unit->name);
+        err = systemd_start_unit(server->bus, unit->name);
+    }
     if (err < 0) {
         return err;
     }

@@ -127,6 +127,9 @@ static bool is_noop_command(const struct table *table, const struct command *com
         return !has_bit(table->checks[table_check_by_name(table, command->unbar.check)].bar.barred,
                         command->unbar.node);
     }
+    if (command->type == COMMAND_PAUSE) {
+        return command->pause.n_vips == 0;
+    }
     if (command->type == COMMAND_NODE_REMOVE) {
         return table->nodes[command->node_remove.node].removing;
     }

@@ -19,6 +19,7 @@
 #include "api/dispatch/metrics_reply.h"
 #include "api/dispatch/read.h"
 #include "api/dispatch/vip_many.h"
+#include "api/dispatch/vip_pause.h"
 #include "api/dispatch/wait.h"
 #include "api/document/document.h"
 #include "api/events/history.h"
@@ -61,6 +62,8 @@ static const struct api_operation OPERATIONS[] = {
     { "vip.move", API_CHANGE, .translate = api_move_vips },
     { "vip.enable", API_CHANGE, .translate = api_enable_or_disable_vips },
     { "vip.disable", API_CHANGE, .translate = api_enable_or_disable_vips },
+    { "vip.pause", API_CHANGE, .translate = api_pause_or_resume_vips },
+    { "vip.resume", API_CHANGE, .translate = api_pause_or_resume_vips },
     { "drain", API_CHANGE, .translate = api_set_node_draining },
     { "undrain", API_CHANGE, .translate = api_set_node_draining },
     { "settings.set", API_CHANGE, .translate = api_change_settings },

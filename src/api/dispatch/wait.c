@@ -170,7 +170,7 @@ static bool vip_settled(const struct api_view *view, int slot, int to, char why[
 static bool is_carried_out(const struct api_view *view, const char *until, uint64_t index, int slot, char why[WHY_SIZE])
 {
     snprintf(why, WHY_SIZE, "%.63s may be about to move, or its node has not applied the change yet", view->table->vips[slot].name);
-    return (!streq(until, "vip.set") && !streq(until, "apply")) || !core_change_pending(view->core, slot, index);
+    return (!streq(until, "vip.set") && !streq(until, "apply") && !streq(until, "vip.pause")) || !core_change_pending(view->core, slot, index);
 }
 
 static bool routes_settled(const struct api_view *view, int slot, char why[WHY_SIZE])
@@ -210,7 +210,7 @@ static bool vips_settled(const struct api_view *view, const struct value *args, 
             }
             continue;
         }
-        if (!gone && !vip_settled(view, slot, to, why)) {
+        if (!gone && !streq(until, "vip.pause") && !vip_settled(view, slot, to, why)) {
             return false;
         }
         if (!gone && !is_carried_out(view, until, value_get_uint(args, "index", 0), slot, why)) {

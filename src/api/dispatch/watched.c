@@ -85,6 +85,7 @@ static struct harm judge_vip(const struct api_call *call, const struct served_sc
     case SERVED_YES:
         return judge_checks_of_holder(call, slot);
     case SERVED_DISABLED:
+    case SERVED_PAUSED:
         return (struct harm){.level = HARM_NONE};
     case SERVED_FAULTY:
         return judge_faulty_vip(call, slot, level);

@@ -318,7 +318,7 @@ const struct event_kind EVENT_KINDS[] = {
         .message = "check $: the bar of node @ was ended",
         .flags = EVENT_NOTIFIED | EVENT_ON_NODE,
     },
-    /** The VIP was paused. */
+    /** The VIP was [paused](../operate/pause.md). */
     [HISTORY_VIP_PAUSE] = {.message = "VIP $ is paused for ^", .flags = EVENT_NOTIFIED | EVENT_OF_VIP},
     [HISTORY_VIP_RESUME] = {.message = "VIP $ is no longer paused", .flags = EVENT_NOTIFIED | EVENT_OF_VIP},
     [HISTORY_ROLE_MISSING] = {

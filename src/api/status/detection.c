@@ -59,8 +59,10 @@ static void detect_role_problems(const struct api_call *call, struct problem_lis
     if (!role_find_alarm(call->table, check, &observed)) {
         observed = ALARM_OFF;
     }
-    add_if_present(call, list, make_problem(PROBLEM_ROLE_MISSING, ALERT_SUBJECT_CHECK, slot, SLOT_NONE),
-                   observed == ALARM_NONE_PASSES, check->alarm == ALARM_NONE_PASSES);
+    if (!pause_covers_check(call->table, slot)) {
+        add_if_present(call, list, make_problem(PROBLEM_ROLE_MISSING, ALERT_SUBJECT_CHECK, slot, SLOT_NONE),
+                       observed == ALARM_NONE_PASSES, check->alarm == ALARM_NONE_PASSES);
+    }
     add_if_present(call, list, make_problem(PROBLEM_ROLE_DUPLICATED, ALERT_SUBJECT_CHECK, slot, SLOT_NONE),
                    observed == ALARM_SEVERAL_PASS, check->alarm == ALARM_SEVERAL_PASS);
 }
@@ -71,6 +73,9 @@ static void detect_check_problems(const struct api_call *call, struct problem_li
 
     if (table->checks[slot].spec.role) {
         detect_role_problems(call, list, slot);
+        return;
+    }
+    if (table->checks[slot].failing != 0 && pause_covers_check(table, slot)) {
         return;
     }
     FOR_BITS(node, table->checks[slot].failing) {
@@ -102,9 +107,11 @@ static void detect_pool_problems(const struct api_call *call, struct problem_lis
             !drained.in_family[i] && service_all_backends_failed(service, &health, FAMILIES[i]);
         split.in_family[i] = service_is_role_duplicated(service, &health, FAMILIES[i]);
     }
-    add_if_present(call, list, drained, drained.in_family[0] || drained.in_family[1], false);
-    add_if_present(call, list, failing, failing.in_family[0] || failing.in_family[1],
-                   service->alarm == ALARM_NONE_PASSES);
+    if (!pause_covers_service(call->table, slot)) {
+        add_if_present(call, list, drained, drained.in_family[0] || drained.in_family[1], false);
+        add_if_present(call, list, failing, failing.in_family[0] || failing.in_family[1],
+                       service->alarm == ALARM_NONE_PASSES);
+    }
     add_if_present(call, list, split, split.in_family[0] || split.in_family[1],
                    service->alarm == ALARM_SEVERAL_PASS);
 }
@@ -117,6 +124,9 @@ static void detect_service_problems(const struct api_call *call, struct problem_
     detect_pool_problems(call, list, slot);
     if (service->check.role) {
         return; /* All backends but one should fail. */
+    }
+    if (pause_covers_service(call->table, slot)) {
+        return;
     }
     for (int backend = 0; backend < service->n_backends; backend++) {
         problem.backend = backend;
@@ -161,6 +171,7 @@ static struct problem explain_unserved_vip(const struct api_call *call, int slot
         break;
     case SERVED_YES:
     case SERVED_DISABLED:
+    case SERVED_PAUSED:
         break;
     }
     return problem;

@@ -119,7 +119,7 @@ static void add_dead_replica(const struct api_call *call, int slot, int node)
     const struct vip *vip = find_vip_of_check(call->table, slot, UINT64_C(1) << node);
     const char *name = call->table->nodes[node].name;
 
-    if (vip == nullptr) {
+    if (vip == nullptr || pause_covers_check(call->table, slot)) {
         return;
     }
     const struct finding finding = {

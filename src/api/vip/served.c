@@ -255,22 +255,25 @@ bool api_find_serving_fault(const struct api_call *call, int slot, struct condit
 static enum served_state judge_held_vip(const struct api_call *call, const struct served_scan *scan, int slot)
 {
     bool is_suspect = scan == NULL || bitset_test(scan->suspects, slot);
+    bool is_paused = vip_is_paused(&call->table->vips[slot]);
     struct condition fault;
     enum reach why;
 
-    if (is_suspect && api_find_serving_fault(call, slot, &fault)) {
+    bool has_fault = is_suspect && api_find_serving_fault(call, slot, &fault);
+    if (has_fault && !(is_paused && pause_excuses_fault(fault.kind))) {
         return SERVED_FAULTY;
     }
     if (api_get_link_holder(call->view, slot) != SLOT_NONE) {
-        return SERVED_YES;
+        return has_fault ? SERVED_PAUSED : SERVED_YES;
     }
     if (core_get_vip_reachability(call->core, slot, &why) == REACHED_NO) {
         return SERVED_UNREACHABLE;
     }
-    if (core_units_are_starting(call->core, slot)) {
-        return SERVED_STARTING;
+    if (has_fault || core_units_are_starting(call->core, slot)) {
+        return is_paused ? SERVED_PAUSED : SERVED_STARTING;
     }
-    bool is_recorded = call->table->vips[slot].unserved_since_ms != 0 && api_has_quorum(call->view);
+    bool is_recorded =
+        call->table->vips[slot].unserved_since_ms != 0 && api_has_quorum(call->view) && !is_paused;
     return is_recorded ? SERVED_RECOVERING : SERVED_YES;
 }
 
@@ -351,7 +354,7 @@ struct served api_judge_served(const struct api_call *call, const struct served_
     const struct vip *vip = &call->table->vips[slot];
     struct served served = {.state = judge_state(call, scan, slot)};
 
-    if (served.state == SERVED_YES || served.state == SERVED_DISABLED) {
+    if (served.state == SERVED_YES || served.state == SERVED_DISABLED || served.state == SERVED_PAUSED) {
         return served;
     }
     const struct vip_log *log = service_log_get(call->daemon->service_log, call->table, slot);

@@ -108,6 +108,7 @@ static struct observation judge_vip(const struct api_call *call, const struct se
 
     switch (api_judge_served(call, scan, slot).state) {
     case SERVED_YES:
+    case SERVED_PAUSED: /* Planned work leaves no outage in the history. */
         seen.state = LOGGED_SERVED;
         break;
     case SERVED_RECOVERING:

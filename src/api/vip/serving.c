@@ -5,6 +5,7 @@
 #include "api/problems/condition_text.h"
 #include "api/problems/finding.h"
 #include "api/request/object.h"
+#include "api/vip/pause.h"
 #include "api/vip/served.h"
 #include "wire/value.h"
 
@@ -24,7 +25,8 @@ void api_put_serving(const struct api_call *call, struct value *row, int slot, b
     const struct served served = api_judge_served(call, NULL, slot);
     struct condition fault;
 
-    if (is_held && served.state == SERVED_FAULTY && api_find_serving_fault(call, slot, &fault)) {
+    bool may_have_fault = served.state == SERVED_FAULTY || served.state == SERVED_PAUSED;
+    if (is_held && may_have_fault && api_find_serving_fault(call, slot, &fault)) {
         value_fill(call->arena, row, "serving %d, serving_why %s", false,
                    api_describe_condition(call, &fault, VIEW_SERVING));
     } else {
@@ -36,6 +38,7 @@ void api_put_serving(const struct api_call *call, struct value *row, int slot, b
         value_put_bool(call->arena, row, "served", served.state == SERVED_YES);
     }
     value_put_bool(call->arena, row, "outage", served.is_outage);
+    api_put_pause(call, row, slot);
 }
 
 void api_put_outage_summary(const struct api_call *call, struct value *result)
@@ -51,6 +54,7 @@ void api_put_outage_summary(const struct api_call *call, struct value *result)
     }
     value_fill(call->arena, result, "outages %u, served_without_quorum %d", n_outages,
                api_are_all_vips_served_without_quorum(call));
+    api_put_pause_summary(call, result);
 }
 
 static void add_vip(const struct api_call *call, struct vip_list *list, int slot, int64_t since_ms)

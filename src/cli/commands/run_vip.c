@@ -1,5 +1,6 @@
 /* vipctl vip ...: what changes VIPs. */
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,9 @@
 #include "cli/parse/ambiguity.h"
 
 #define SO_ALREADY "already in that state"
+
+constexpr uint64_t RESUME_WAIT_MS = 8000; /* A check with the default settings passes within 5 s. */
+constexpr int RESUME_POLL_MS = 200;
 
 /* One VIP after a change, in one line. */
 #define MOVED "will be moved"
@@ -27,7 +31,7 @@ static void show_changed(struct cli *cli, const struct vipd_value *row, const ch
     if (strlen(name) != bare || strncmp(address, name, bare) != 0) {
         say(cli, " (%s)", address);
     }
-    if (!cli->options.wait) {
+    if (!cli->options.wait || cli->command->run == run_vip_pause) {
         bool there = streq(done, MOVED) && owner != NULL && has_text(row, "pinned", owner);
         say(cli, there ? ": already on %s, and pinned\n" : ": %s\n", there ? owner : done);
         return;
@@ -409,6 +413,55 @@ int run_vip_enable(struct cli *cli)
 int run_vip_disable(struct cli *cli)
 {
     return change_many(cli, "vip.disable", "disabled", args_for);
+}
+
+static struct vipd_args *args_to_pause(struct cli *cli, const char *const *names, int n)
+{
+    struct vipd_args *args = args_for(cli, names, n);
+    const char *length = arguments_option(cli, "for");
+    uint64_t length_ms;
+
+    if (length != NULL && arguments_duration(length, UINT32_MAX, &length_ms)) {
+        args_int(args, "for_ms", length_ms);
+    }
+    return args;
+}
+
+int run_vip_pause(struct cli *cli)
+{
+    const char *length = arguments_option(cli, "for");
+    uint64_t length_ms = 0;
+
+    if (length != NULL && !arguments_duration(length, UINT32_MAX, &length_ms)) {
+        return complain(cli, ERROR_INVALID_ARGUMENT, NULL, "--for needs a duration from 1s to 24h, like 10m, not \"%s\"", length);
+    }
+    return change_many(cli, "vip.pause", length != NULL ? FORMAT_TEMP("paused for %s", DURATION(length_ms)) : "paused for 30m", args_to_pause);
+}
+
+/* Returns whether the VIP is paused, and a check or a backend has yet to show that its server is back. A stopped unit does not count,
+ * because only the end of the pause starts it. */
+static bool awaits_server(struct cli *cli, const char *name)
+{
+    AUTO_REPLY struct vipd_reply *reply = NULL;
+
+    if (cli_ask(cli, "vip.show", args_texts("name", name, NULL), &reply) != 0 || vipd_reply_code(reply) != VIPD_DONE) {
+        return false; /* The request that follows reports the error. */
+    }
+    const struct vipd_value *row = vipd_reply_result(reply);
+    return vipd_get(row, "paused_until_ms") != NULL &&
+           (vipd_get(row, "failing") != NULL || (vipd_get(row, "serving_why") != NULL && vipd_get(row, "unit") == NULL));
+}
+
+int run_vip_resume(struct cli *cli)
+{
+    uint64_t deadline_ms = cli->options.dry_run || cli->options.force ? 0 : now_ms() + RESUME_WAIT_MS;
+
+    for (int i = 0; i < cli->n_args; i++) {
+        while (now_ms() < deadline_ms && awaits_server(cli, cli->args[i])) {
+            (void)poll(NULL, 0, RESUME_POLL_MS);
+        }
+    }
+    return change_many(cli, "vip.resume", "resumed", args_for);
 }
 
 int run_rebalance(struct cli *cli)

@@ -55,6 +55,11 @@ static const struct option_spec group_set_options[] = {
     { 0 },
 };
 
+static const struct option_spec pause_options[] = {
+    { "for", 0, "TIME", "end the pause after this time: 1s to 24h (default: 30m)" },
+    { 0 },
+};
+
 static const struct option_spec move_options[] = {
     { "to", 't', "NODE", "the destination node (default: the node that would get the VIP if its owner were drained)" },
     { "from", 0, "NODE", "move the VIP only if it is on this node; otherwise exit with code 7" },
@@ -394,6 +399,19 @@ static const struct command table[] = {
     {
         "vip disable", "VIP...", VIPS, "Take VIPs down without deleting them", NULL,
         "  vipctl vip disable web --wait\n", NULL, 1, CLI_WORDS_MAX, true, run_vip_disable,
+    },
+    {
+        "vip pause", "VIP...", VIPS, "Leave VIPs alone while you work on their servers",
+        "While a VIP is paused, its checks, ports and units neither move it, release it nor page, and you may\n"
+        "stop and start its units by hand. It still moves if its node fails or is drained, and it follows a\n"
+        "promotion. The other VIPs of its group are paused too. To prolong a pause, repeat the command.",
+        "  vipctl vip pause db --for 10m\n", pause_options, 1, CLI_WORDS_MAX, true, run_vip_pause,
+    },
+    {
+        "vip resume", "VIP...", VIPS, "End the pause of VIPs",
+        "A server that has just started has not passed its checks yet, so the command first waits up to 8 s\n"
+        "for that, unless it has --force. A unit that is still stopped is started.",
+        "  vipctl vip resume db\n", NULL, 1, CLI_WORDS_MAX, true, run_vip_resume,
     },
     {
         "vip announce", "VIP...", VIPS, "Send gratuitous ARP for VIPs again",

@@ -23,6 +23,7 @@ static const struct synonym
     {"vip rm", "vip del"},
     {"vip delete", "vip del"},
     {"vip remove", "vip del"},
+    {"vip unpause", "vip resume"},
     {"node ls", "node list"},
     {"node rm", "node remove"},
     {"node delete", "node remove"},

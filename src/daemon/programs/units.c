@@ -66,6 +66,8 @@ struct unit_list
     uint64_t ordered_ms;       /* when the order for one of the units last changed */
     bool must_kill;            /* The units that were ordered to stop have had their time. */
     struct unit_tenure tenure;
+    bool was_vip_paused;  /* The VIP was paused at the last poll (docs/design/pause.md). */
+    bool is_left_stopped; /* A unit has stopped during the pause, and only a person may start it. */
 
     /* These fields record what the last EV_UNITS event has reported to the core. */
     bool is_reported;
@@ -225,6 +227,7 @@ static void add_units_of_vip(struct units *units, int slot, const struct vip *vi
         list.n_failed_starts = 0;
         list.is_recovering = false;
         list.is_reported = false;
+        list.is_left_stopped = false;
     }
     set->lists[set->n_lists] = list;
     set->n_lists++;
@@ -396,6 +399,9 @@ static void send_desired_unit_states_if_changed(struct units *units, time_ns lea
                                                .may_continue = list->tenure.is_open,
                                                .has_deadline = units->has_had_lease,
                                                .must_kill = list->must_kill};
+        if (unit->order == UNIT_ORDER_RUN) {
+            message->items[i].must_not_start = list->is_left_stopped;
+        }
         TEXT_COPY(message->items[i].name, unit->name);
     }
     /* After an error the next poll tries again, or on_reply() notices that the connection has ended. */
@@ -539,6 +545,28 @@ static void detect_unit_failure(struct units *units, struct unit_list *list)
     list->has_failed = units->context->phase == PHASE_RUNNING;
 }
 
+/* During the pause of a VIP, its units stay under the lease, but nothing counts as their failure. */
+static void overlook_unit_failure(const struct units *units, struct unit_list *list)
+{
+    enum unit_verdict verdict = unit_health_get_verdict(&list->health);
+
+    if (verdict == UNIT_VERDICT_BROKEN || verdict == UNIT_VERDICT_NEVER_PASSED) {
+        list->health = (struct unit_health){0};
+    }
+    list->has_failed = false;
+    list->is_left_stopped |= find_failed_unit(units, list) != NULL;
+}
+
+/* After a pause, units that do not run are started as after a move, and have the usual time to pass. */
+static void end_pause_of_vip(const struct units *units, struct unit_list *list)
+{
+    list->is_left_stopped = false;
+    list->is_recovering |= find_failed_unit(units, list) != NULL;
+    if (unit_health_get_verdict(&list->health) != UNIT_VERDICT_HEALTHY) {
+        list->health = (struct unit_health){0};
+    }
+}
+
 /* Orders a VIP's units to run, each once the units before it are active. Returns whether all are active. */
 static bool start_units_in_order(struct units *units, struct unit_list *list)
 {
@@ -620,8 +648,9 @@ static void update_units_that_should_run(struct units *units, struct unit_list *
         return;
     }
     list->paused_ms = 0;
+    list->is_left_stopped = false;
     enum unit_verdict verdict = update_health(units, list);
-    if (verdict == UNIT_VERDICT_NEVER_PASSED) {
+    if (verdict == UNIT_VERDICT_NEVER_PASSED && !list->was_vip_paused) {
         /* The units keep running for a while, because the application may only be slow. */
         list->has_failed = true;
     }
@@ -706,8 +735,15 @@ static bool update_desired_unit_states_of_vip(struct units *units, struct unit_l
 {
     const struct core *core = units->context->core;
     bool should_run = core_may_run_units(core, list->slot, now);
+    bool is_vip_paused = vip_is_paused(&units->context->table->vips[list->slot]);
 
-    if (should_run) {
+    if (list->was_vip_paused && !is_vip_paused) {
+        end_pause_of_vip(units, list);
+    }
+    list->was_vip_paused = is_vip_paused;
+    if (is_vip_paused) {
+        overlook_unit_failure(units, list);
+    } else if (should_run) {
         detect_unit_failure(units, list);
     }
     update_tenure(units, list, were_orders_sent, now);

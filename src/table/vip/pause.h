@@ -35,4 +35,18 @@ static inline bool vip_is_paused(const struct vip *vip)
 /* Returns the Unix time at which the VIP's pause is expected to end, or 0 if it is not paused. */
 int64_t pause_get_until_ms(const struct table *table, const struct vip *vip);
 
+/* Returns the checks whose failure on the VIP's owner has no effect because of a pause. A role check counts
+ * again as soon as another node has the role. */
+uint64_t pause_get_ignored_checks(const struct table *table, const struct vip *vip);
+
+/* Returns whether the check has enabled VIPs, and all of them are paused. */
+bool pause_covers_check(const struct table *table, int check);
+
+/* Returns whether the service has enabled VIPs, and all of them are paused. */
+bool pause_covers_service(const struct table *table, int service);
+
+/* Returns whether a pause excuses this fault of a held VIP. It does so for servers, but not for the network.
+ */
+bool pause_excuses_fault(enum condition_kind fault);
+
 #endif

@@ -192,6 +192,37 @@ def test_a_drain_waits_for_the_stop_and_units_keep_their_order(scene):
     scene.c.vipctl("undrain", "a", "--wait")
 
 
+@pytest.mark.release
+def test_unit_of_a_paused_vip_is_left_to_a_person_but_ends_with_the_lease(scene):
+    scene.add_vip_on_a()
+    moved = scene.c.vipctl("vip", "show", "web")["moved"]
+    scene.c.vipctl("vip", "pause", "web", "--wait")
+    scene.a.systemctl("stop", "app")
+    stays(scene.find_hosts_running, [], until=after(4))
+    scene.cluster.isolate("a", "b")
+    scene.cluster.block(["a"], ["b"])
+    eventually(lambda: not scene.cluster["a"].has(VIP))
+    scene.cluster.heal()
+    scene.wait_all_up()
+    if scene.c.vipctl("vip", "show", "web")["moved"] == moved:  # Otherwise another node has rightly started the unit.
+        eventually(lambda: scene.cluster["a"].has(VIP))
+        stays(scene.find_hosts_running, [], until=after(2))
+    scene.c.vipctl("vip", "resume", "web", "--wait")
+    (name,) = scene.find_hosts_running()
+    owner = scene.hosts[name]
+    moved = scene.c.vipctl("vip", "show", "web")["moved"]
+
+    scene.c.vipctl("vip", "pause", "web", "--wait")
+    owner.systemctl("stop", "app")
+    stays(scene.find_hosts_running, [], until=after(1))
+    owner.systemctl("start", "app")
+    stays(scene.find_hosts_running, [name], until=after(3))
+    assert scene.c.vipctl("vip", "show", "web")["moved"] == moved
+    assert not {"unit-fails", "not-serving"} & {row["kind"] for row in scene.c.vipctl("history") if row["index"] > moved}
+    scene.cluster.isolate(name)
+    scene.wait_runs_elsewhere(name)
+
+
 def test_clients_are_refused_only_once_the_unit_has_started(scene):
     """Nothing listens on the port, so the test sees when the kernel's refusals are dropped."""
 

@@ -1,0 +1,80 @@
+"""Tests that a paused VIP stays and pages nobody, and that its pause ends by itself whatever the nodes and clocks do."""
+
+import json
+import time
+
+import pytest
+
+from cluster import CALM, Cluster
+from receivers import WEB, run_inbox
+from test_stale_primary import ask_servers, give_role, run_site, wait_for_servers
+from waits import after, eventually, stays
+from wall_clock import DAY_S, WallClock
+
+pytestmark = pytest.mark.release
+
+
+def list_kinds(node):
+    return [row["kind"] for row in node.rows("history")]
+
+
+def test_paused_database_restarts_without_a_page_and_still_follows_a_promotion():
+    with run_site() as cluster, run_inbox(cluster) as list_messages:
+        c = cluster["c"]
+        c.vipctl("notify", "add", "ops", "--webhook", WEB, "--severity", "warning")
+        c.vipctl("vip", "pause", "db", "pool", "--wait")
+        moved = cluster.vip("db")["moved"]
+        give_role(cluster, "")
+        eventually(lambda: cluster.vip("db")["serving"], False)
+        stays(lambda: c.vipctl("status"), lambda status: status["outages"] == 0 and status["problems"] == [], until=after(12))
+        assert ask_servers(cluster)[0] == "a"
+
+        give_role(cluster, "a")
+        c.vipctl("vip", "resume", "db", "pool")
+        stays(lambda: (cluster.vip("db")["moved"], c.vipctl("status")["outages"]), (moved, 0), until=after(4))
+        assert list_messages("http") == [] and not {"outage", "not-serving"} & set(list_kinds(c))
+
+        c.vipctl("vip", "pause", "db", "--for", "8s")
+        give_role(cluster, "b")
+        wait_for_servers(cluster, ("b", "b"))
+        assert "paused_until_ms" in cluster.vip("db")
+        give_role(cluster, "")
+        eventually(lambda: cluster.vip("db")["owner"], None)
+        assert "paused_until_ms" not in cluster.vip("db")
+        eventually(lambda: "db" in json.dumps(list_messages("http")))
+
+
+def test_pause_outlasts_leaders_restarts_and_jumps_of_the_wall_clock():
+    def get_left_s():
+        return cluster.vip("web").get("pause_left_ms", 0) / 1000
+
+    with Cluster(3, profile=CALM) as cluster:
+        clock = WallClock(cluster.folder)
+        for node in cluster:
+            node.start(before=clock.before)
+        cluster.wait_formed()
+        cluster["a"].vipctl("vip", "add", cluster.vip4(0), "--name", "web", "--wait")
+        end = time.monotonic() + 40
+        cluster["a"].vipctl("vip", "pause", "web", "--for", "40s")
+        until_ms = cluster.vip("web")["paused_until_ms"]
+        assert until_ms / 1000 == pytest.approx(time.time() + 40, abs=2)
+
+        leader = cluster.leader()
+        leader.kill()
+        eventually(lambda: cluster.leader() is not leader)
+        stays(lambda: get_left_s() - (end - time.monotonic()), lambda error: abs(error) < 2, until=after(6))
+        assert cluster.vip("web")["paused_until_ms"] == until_ms
+
+        clock.set(2 * DAY_S)
+        eventually(lambda: cluster.vip("web")["paused_until_ms"] / 1000, pytest.approx(until_ms / 1000 + 2 * DAY_S, abs=2))
+        left_s = get_left_s()
+        for node in cluster:
+            if node is not leader:
+                node.kill()
+        clock.set(-400 * DAY_S)
+        for node in cluster:
+            node.start(before=clock.before)
+        cluster.wait_formed()
+        assert 0 < get_left_s() <= left_s + 5
+        eventually(get_left_s, 0)
+        eventually(lambda: [kind for kind in list_kinds(cluster["a"]) if kind in ("vip-pause", "vip-resume")], ["vip-pause", "vip-resume"])
