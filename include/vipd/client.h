@@ -292,6 +292,7 @@ const char *vipd_version(void);
  *   key.offer: node?, key (the id in use), secret (a new key) -> the same
  *   key.drop: node?, key? (the id that must be in use) -> the same
  *   key.use: node?, key -> the same
+ *     Each of these steps may have rotation, a number. A node refuses it with 7 if it has seen a higher one, which key.show has.
  *   group.list, group.show: name -> {rows}; a row
  *   hook.own (own) -> the programs in this node's hooks-dir
  *   service.list, service.show: name -> {rows}; a row, as in docs/reference/json.md

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 #include "cli/cli.h"
 
@@ -22,6 +23,7 @@ struct holder
 {
     char name[64];
     bool reached;
+    bool is_superseded;        /* The node has refused the last step, because a later rotation has begun. */
     bool is_left_out;          /* It was not reached at the beginning, and --force goes on without it. */
     char trouble[256];         /* why it was not reached, or what is wrong with its file */
     struct vipd_reply *answer; /* the latest, as key.show has it; or NULL */
@@ -32,6 +34,7 @@ struct holders
 {
     unsigned n;
     const char *secret; /* the new key while it is offered, else NULL */
+    uint64_t rotation;  /* the number of this rotation, or 0 */
     struct holder node[NODES];
 };
 
@@ -64,18 +67,20 @@ static bool has(const struct vipd_value *ids, const char *id)
 }
 
 /* Asks one node; its answer, or its trouble, is noted. 0, or a negative errno: this host's daemon is gone. */
-static int ask(struct cli *cli, struct holder *holder, const char *op, const char *key, const char *secret)
+static int ask(struct cli *cli, const struct holders *holders, struct holder *holder, const char *op, const char *key)
 {
-    struct vipd_args *args = args_texts("node", holder->name, "key", key, "secret", secret, NULL);
+    struct vipd_args *args = args_texts("node", holder->name, "key", key, "secret", holders->secret, NULL);
     struct vipd_options options = { .timeout_ms = 5000 };
     struct vipd_reply *reply;
 
+    args_int(args, "rotation", holders->rotation);
     int r = vipd_call(cli->client, op, args, &options, &reply);
     vipd_args_free(args);
     if (r < 0) {
         return r;
     }
     holder->reached = vipd_reply_code(reply) == VIPD_DONE;
+    holder->is_superseded = vipd_reply_code(reply) == VIPD_CONFLICT;
     TEXT_COPY(holder->trouble, holder->reached ? get_text(vipd_reply_result(reply), "file_error") : vipd_reply_error(reply));
     if (holder->reached) {
         vipd_reply_free(holder->answer);
@@ -97,9 +102,12 @@ static int ask_all(struct cli *cli, struct holders *holders, const char *op, con
         if (holder->is_left_out) {
             continue;
         }
-        int r = ask(cli, holder, op, key, holders->secret);
+        int r = ask(cli, holders, holder, op, key);
         if (r < 0) {
             return complain(cli, ERROR_FAILED, "run the command again: it continues where it stopped", "local daemon error: %s", strerror(-r));
+        }
+        if (holder->is_superseded) {
+            return complain(cli, ERROR_CHANGED_MEANWHILE, "that one goes on; vipctl key list shows its result", "%s", holder->trouble);
         }
         holder->is_left_out = is_first_look && !holder->reached;
         if (!is_first_look && !holder->reached) {
@@ -221,6 +229,22 @@ static int check_reached(struct cli *cli, const struct holders *holders)
         }
     }
     return 0;
+}
+
+/* Stops any other rotation, and then reads the keys again, which that one may have changed. The random part keeps two numbers apart.
+ * Returns 0 or an exit code. */
+static int claim_nodes(struct cli *cli, struct holders *holders)
+{
+    uint32_t step;
+
+    FOR_FIRST(holder, holders->node, holders->n) {
+        holders->rotation = MAX(holders->rotation, get_uint(answer_of(holder), "rotation"));
+    }
+    if (getrandom(&step, sizeof step, 0) != (ssize_t)sizeof step) {
+        return complain(cli, ERROR_FAILED, NULL, "cannot generate random numbers");
+    }
+    holders->rotation += 1 + (uint64_t)step;
+    return ask_all(cli, holders, "key.renew", NULL);
 }
 
 static const struct holder *who_lacks(struct holders *holders, const char *key)
@@ -425,6 +449,10 @@ static int rotate_cluster_key(struct cli *cli, struct holders *holders)
         return err;
     }
     err = check_reached(cli, holders);
+    if (err != 0) {
+        return err;
+    }
+    err = cli->options.dry_run ? 0 : claim_nodes(cli, holders);
     if (err != 0) {
         return err;
     }

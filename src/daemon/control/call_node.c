@@ -15,6 +15,7 @@ struct call_node
 {
     const struct context *context;
     struct call_node_deps deps;
+    uint64_t rotation; /* the highest number of a key rotation that has sent a step to this node */
     struct announcement /* the last one that somebody has asked for, by VIP slot */
     {
         uint64_t moved; /* the VIP's last move then, which no later VIP in that slot has */
@@ -124,6 +125,7 @@ static void show_keys(struct call_node *handler, struct call *call, const struct
     value_put(&arena, result, "file", in_file);
     value_fill(&arena, result, "manager %s?", getenv(KEY_MANAGER_VARIABLE));
     value_put_uint(&arena, result, "connections", used);
+    value_put_uint(&arena, result, "rotation", handler->rotation);
     value_put_uint(&arena, result, "connections_other_key", other);
     call_finish(call, &(struct control_reply){.result = result});
 }
@@ -168,6 +170,22 @@ void call_node_time_out(struct call_node *handler, struct call *call)
     refuse(call, ERROR_TIMEOUT, call->kind == API_HOLDER ? context_node_name(handler->context, call->leader) : value_get_string(call->request.args, "node", "?"), "it does not respond");
 }
 
+/* Lets a rotation with a higher number take over from an earlier one. Returns false after refusing a step of the earlier one. */
+static bool admit_rotation(struct call_node *handler, struct call *call)
+{
+    uint64_t rotation = value_get_uint(call->request.args, "rotation", 0);
+
+    if (rotation == 0 || call_is(call, "key.show")) { /* Everybody may ask for the keys' ids. */
+        return true;
+    }
+    if (rotation < handler->rotation) {
+        call_refuse(call, ERROR_CHANGED_MEANWHILE, NULL, "another key rotation has begun on node %s", handler->context->name);
+        return false;
+    }
+    handler->rotation = rotation;
+    return true;
+}
+
 /* A connection that is just being made anew is waited for. */
 void call_node_handle_key(struct call_node *handler, struct call *call)
 {
@@ -177,7 +195,9 @@ void call_node_handle_key(struct call_node *handler, struct call *call)
 
     call_again(call, CALL_AGAIN_MS);
     if (!call->local || streq(name, handler->context->name)) {
-        (void)call_fork(handler->deps.answerer, call, &(struct api_view){0}, &KEY_FILE, handler);
+        if (admit_rotation(handler, call)) {
+            (void)call_fork(handler->deps.answerer, call, &(struct api_view){0}, &KEY_FILE, handler);
+        }
     } else if (slot == SLOT_NONE) {
         refuse(call, ERROR_NOT_FOUND, name, "there is no such node");
     } else if (!call_forward(call, handler->context->table->nodes[slot].id, NULL) && daemon_now_ms() >= call->begun_ms + KEY_PATIENCE_MS) {

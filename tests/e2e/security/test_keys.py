@@ -1,5 +1,6 @@
 """The cluster's key changes while the cluster runs, and nobody notices (docs/operate/keys.md)."""
 
+import concurrent.futures
 import contextlib
 import os
 import secrets
@@ -9,7 +10,7 @@ import signal
 import pytest
 
 import control
-from cluster import CALM, FAILED, NOT_FOUND, UNSAFE, USAGE, Cluster, run, wait_until
+from cluster import CALM, CONFLICT, FAILED, NOT_FOUND, UNSAFE, USAGE, Cluster, run, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -200,6 +201,18 @@ def test_a_new_key_is_made_in_one_command_that_survives_kills():
         cluster["c"].start(before=["env", "VIPD_KEY_MANAGER=the Helm chart"])
         wait_until(lambda: keys(a)["c"]["reached"])
         assert "Helm chart" in a.vipctl("key", "rotate", "--new", code=UNSAFE)["error"]
+
+
+@pytest.mark.release
+def test_concurrent_rotations_end_with_one_key():
+    with Cluster(3, profile="wan") as cluster, concurrent.futures.ThreadPoolExecutor(3) as pool:
+        cluster.start().wait_formed()
+        for _ in range(40):
+            before = used_key(cluster)
+            done = list(pool.map(lambda node: node.vipctl_raw("key", "rotate", "--new"), cluster))
+            codes = {command.returncode for command in done}
+            assert 0 in codes and codes <= {0, CONFLICT}, done
+            assert used_key(cluster) != before
 
 
 @contextlib.contextmanager

@@ -71,7 +71,8 @@ static void test_invalid_requests_pause_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_pause_applies_to_a_group_and_makes_no_revision, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_pause_applies_to_a_group_and_makes_no_revision, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_each_pause_ends_after_its_own_length, setup, teardown),
         cmocka_unit_test_setup_teardown(test_invalid_requests_pause_nothing, setup, teardown),
     };
