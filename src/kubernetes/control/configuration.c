@@ -14,6 +14,9 @@
 #define RETRY_MS 5000
 #define PIECE_LEN_MAX 32768
 
+constexpr size_t DIGEST_LEN = 16;
+constexpr char KEEP_SUFFIX[] = "-keep";
+
 /* Asks the daemon whether it would add a VIP with these attributes. It takes the ownership of `vip`. */
 static enum daemon_outcome try_attributes(json_t *vip, int family, char ret_message[DAEMON_MESSAGE_SIZE])
 {
@@ -122,9 +125,12 @@ static void update_document(struct configuration *configuration, const struct ku
     }
     uint64_t digest =
         fnv64_update(cluster_digest_text(founder), settings->document, strlen(settings->document));
-    TEXT_PRINT(wanted, "%016" PRIx64, digest);
+    TEXT_PRINT(wanted, "%016" PRIx64 "%s", digest, settings->prunes ? "-prune" : KEEP_SUFFIX);
     if (!streq(wanted, applied)) {
-        if (settings->document[0] != '\0' && !apply_document(configuration, settings, digest)) {
+        /* The same document is applied again only if it is known to have pruned nothing so far. */
+        bool is_due = strncmp(wanted, applied, DIGEST_LEN) != 0 || streq(applied + DIGEST_LEN, KEEP_SUFFIX);
+
+        if (is_due && settings->document[0] != '\0' && !apply_document(configuration, settings, digest)) {
             return;
         }
         leadership_write(leadership, leadership->applied_document, DOCUMENT_DIGEST_SIZE, wanted);

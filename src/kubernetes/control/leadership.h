@@ -9,7 +9,7 @@
 #include "kubernetes/client/lease.h"
 #include "kubernetes/read/pod.h"
 
-#define DOCUMENT_DIGEST_SIZE 17
+#define DOCUMENT_DIGEST_SIZE 24 /* It has 16 digits, and "-keep" or "-prune". */
 
 enum fact_wish
 {

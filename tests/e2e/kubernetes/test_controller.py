@@ -139,6 +139,22 @@ def test_a_host_that_answers_for_every_address_causes_no_search_through_the_pool
 
 
 @pytest.mark.release
+@pytest.mark.release
+def test_the_same_document_prunes_once_that_is_asked_for(bed):
+    def configure(prunes):
+        document = json.dumps({"checks": {"listed": {"file": "/"}}})
+        bed.api.put("ConfigMap", "lb", "vipd", {"data": {"pools": json.dumps(POOLS), "cluster": document, "prune": json.dumps(prunes)}})
+
+    def list_checks():
+        return sorted(row["name"] for row in bed.node.rows("check", "list") if row["name"] != "kube-proxy")
+
+    configure(prunes=False)
+    eventually(list_checks, ["listed"])
+    bed.node.vipctl("check", "add", "omitted", "--file", "/")
+    configure(prunes=True)
+    eventually(list_checks, ["listed"])
+
+
 def test_one_failed_renewal_of_the_lease_begins_no_new_term(bed):
     bed.serve("web")
     n_requests = len(bed.api.requests)
