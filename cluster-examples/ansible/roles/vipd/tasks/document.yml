@@ -1,6 +1,5 @@
 - name: Compare and apply the document
   vars:
-    vipd_text: "{{ lookup('ansible.builtin.template', vipd_document, convert_data=false) }}"
     vipd_options: "{{ ['-f', '-', '--timeout', vipd_timeout | string] + (['--prune'] if vipd_prune | bool else []) }}"
     # The document may name nodes that a check run has not added.
     vipd_lacks_nodes: "{{ ansible_check_mode and vipd_new_hosts | length > 0 }}"

@@ -12,7 +12,7 @@
 - name: Validate the document before a cluster is bootstrapped
   ansible.builtin.command:
     argv: [vipctl, validate, "-"]
-    stdin: "{{ lookup('ansible.builtin.template', vipd_document, convert_data=false) }}"
+    stdin: "{{ vipd_text }}"
   changed_when: false
   run_once: true
   when: vipd_contact == "" and vipd_document != ""
