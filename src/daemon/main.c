@@ -25,6 +25,7 @@
 #include "io/control/access.h"
 #include "io/process/confine.h"
 #include "io/process/fd_store.h"
+#include "io/process/manager.h"
 #include "io/process/priority.h"
 #include "io/process/privilege.h"
 #include "io/process/resident.h"
@@ -240,5 +241,5 @@ int main(int argc, char **argv)
     if (recover) {
         return recover_run(&config, yes);
     }
-    return run(path, &config);
+    return manager_choose_exit_status(run(path, &config));
 }

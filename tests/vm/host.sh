@@ -301,13 +301,13 @@ check 'it starts again' systemctl start vipd
 soon 'and holds the VIP' vipctl vip move web --to a --wait
 
 # docs/operate/operations.md: a node is taken out, and its packages
-ended_with() { failed && [ "$(systemctl show -P ExecMainStatus vipd)" = "$1" ]; }
+ended_with() { ! failed && [ "$(systemctl show -P ExecMainStatus vipd)" = "$1" ]; }
 left_behind() { # what has the name of vipd, but for what this test has made, and apt's and dpkg's own notes
     find / -xdev \( -path /proc -o -path /sys -o -path /packages -o -path /released -o -path /var/lib/apt -o -path /var/log -o -path '*/vipd-[bc]' \
         -o -path /etc/apt/sources.list.d \) -prune -o \( -name '*vipd*' -o -name '*vipctl*' \) -print
 }
 check 'the node is removed from its cluster' vipctl -s /run/vipd-b/control.sock node remove a --wait --force --timeout 120s
-soon 'its daemon ends, and is not started again' ended_with 4
+soon 'its daemon ends, and is not started again' ended_with 6
 check 'with the data of that node it cannot join' not vipctl join /run/token
 rm -r /etc/vipd/vipd.yaml /etc/vipd/cluster.key /var/lib/vipd/*
 vipctl -s /run/vipd-b/control.sock invite >/run/token

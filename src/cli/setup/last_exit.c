@@ -39,6 +39,8 @@ static const char *read_unit_property(const char *name, char ret[PROPERTY_SIZE])
     return read_first_line(argv, ret, PROPERTY_SIZE);
 }
 
+constexpr char REMOVAL_STATUS[] = "6"; /* as in vipd.service */
+
 /* Returns whether systemd has given up on vipd, or keeps restarting it. */
 static bool has_unit_failed(void)
 {
@@ -64,7 +66,14 @@ int last_exit_report_failure(struct cli *cli)
 {
     char message[MESSAGE_SIZE];
 
-    if (!is_systemd_daemon_absent(cli) || !has_unit_failed()) {
+    if (!is_systemd_daemon_absent(cli)) {
+        return 0;
+    }
+    if (streq(read_unit_property("ExecMainStatus", message), REMOVAL_STATUS)) {
+        return complain(cli, ERROR_NO_DAEMON, "to join a cluster again, use vipctl join --replace",
+                        "vipd is not running on this host, because its node was removed from the cluster");
+    }
+    if (!has_unit_failed()) {
         return 0;
     }
     read_last_error(message);

@@ -6,6 +6,7 @@
 #include "daemon/cluster/branches.h"
 #include "daemon/cluster/lost_alerts.h"
 #include "daemon/cluster/yield.h"
+#include "io/process/manager.h"
 #include "ownership/holder/roll_call.h"
 #include "ownership/lease/epoch.h"
 
@@ -215,6 +216,7 @@ static void stop_after_removal(struct admission *admission, const char *by)
         log_write(LOG_GONE, "cluster=%s node=%s", context->config->cluster, context->name);
     }
     admission->ops->removed(admission->ud);
+    manager_note_removal();
     context_stop(context, DAEMON_UNWANTED);
 }
 

@@ -31,6 +31,20 @@ void manager_report_refused_data(void)
     (void)sd_notify(0, "X_VIPD_DATA_REFUSED=1");
 }
 
+static bool is_removed;
+
+void manager_note_removal(void)
+{
+    is_removed = true;
+}
+
+int manager_choose_exit_status(int status)
+{
+    const char *wanted = getenv("VIPD_REMOVAL_STATUS");
+
+    return is_removed && wanted != NULL ? (uint8_t)strtoul(wanted, NULL, 10) : status;
+}
+
 uint64_t manager_get_watchdog_timeout_us(void)
 {
     uint64_t timeout_us = 0;

@@ -16,6 +16,10 @@ void manager_stopping(void); /* orderly shutdown has begun */
 void manager_extend_stop_timeout(void);
 /* Reports that no version of vipd can use this data directory again. systemd ignores this, but vipd-kubernetes sets the data aside. */
 void manager_report_refused_data(void);
+/* Notes that the daemon exits because its node has been removed from the cluster. */
+void manager_note_removal(void);
+/* Returns `status`, or after a removal the one in $VIPD_REMOVAL_STATUS, which the unit counts as a success. */
+int manager_choose_exit_status(int status);
 
 /* Returns the unit's WatchdogSec=, or 0 if it has none. */
 uint64_t manager_get_watchdog_timeout_us(void);

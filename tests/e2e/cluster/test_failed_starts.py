@@ -36,3 +36,19 @@ def test_doctor_says_why_vipd_does_not_start():
 
         host.run("sh", "-c", "cd /var/lib/vipd && rm -f vipd.db-* && yes | head -c 8192 >vipd.db")
         assert_start_fails_for_good(host, 4, "vipctl join --replace")
+
+
+@pytest.mark.release
+@pytest.mark.weight(2)
+def test_unit_of_a_removed_node_has_not_failed():
+    with systemd_hosts(["a", "b", "c"], CALM) as (_, hosts):
+        for host in hosts.values():
+            host.power_on()
+        for host in hosts.values():
+            host.wait_booted()
+        a, _, c = hosts.values()
+        removal = ["vipctl", "node", "remove", "c", "--force", "--wait"]
+        wait_until(lambda: a.run(*removal, check=False).returncode == 0, "c is removed", every=0.5)
+        wait_until(lambda: c.systemctl("show", "-PActiveState", "vipd") in ("inactive", "failed"), "the daemon has ended", every=0.1)
+        assert c.systemctl("show", "-PResult", "vipd") == "success"
+        assert "removed" in json.loads(c.run("vipctl", "doctor", "-o", "json", check=False).stdout)["error"]
