@@ -321,6 +321,8 @@ void print_items(struct cli *cli, const struct vipd_value *container, const char
 /* A value of its own: a map; what a change answered, with its index; rows, with jsonl each in its line. */
 void print_map(struct cli *cli, const struct vipd_value *map, const char *but);
 void print_answer(struct cli *cli, const struct vipd_reply *reply);
+/* Works like print_answer(), for a command that has waited without the client library. */
+void print_answer_after_wait(struct cli *cli, const struct vipd_reply *reply, bool has_settled);
 void print_rows(struct cli *cli, const struct vipd_value *rows);
 bool is_json(const struct cli *cli); /* or YAML */
 void json_text(FILE *to, const char *text);

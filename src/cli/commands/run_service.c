@@ -194,7 +194,7 @@ int run_service_drain(struct cli *cli)
         }
     }
     if (is_json(cli)) {
-        print_answer(cli, reply);
+        print_answer_after_wait(cli, reply, user_options.wait && !user_options.dry_run);
     } else {
         cli_changed(cli, reply, drain.backend, describe_drain_result(service, user_options.wait));
     }

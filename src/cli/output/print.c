@@ -336,8 +336,16 @@ void print_map(struct cli *cli, const struct vipd_value *map, const char *skippe
 
 void print_answer(struct cli *cli, const struct vipd_reply *reply)
 {
+    print_answer_after_wait(cli, reply, false);
+}
+
+void print_answer_after_wait(struct cli *cli, const struct vipd_reply *reply, bool has_settled)
+{
     print_open(cli, NULL, '{');
     print_items(cli, vipd_reply_result(reply), "wait");
+    if (has_settled) {
+        print_bool(cli, "settled", true);
+    }
     if (vipd_reply_index(reply) > 0) {
         print_uint(cli, "index", vipd_reply_index(reply));
     }

@@ -156,7 +156,7 @@ def test_a_udp_server_is_drained_without_loss(say):
         a.vipctl("service", "add", "log", "--allow", "all", "--vip", "web", "--port", "514/udp", "--to", ",".join(servers), "--wait")
         senders = [stack.enter_context(start_script(netns, SENDER, 4000)) for netns in (cluster.watcher, cluster.owner("web").netns)]
         before_senders_end = "15s"  # They send for at least 20 s.
-        a.vipctl("service", "drain", "log", servers[0], "--wait", "--timeout", before_senders_end)
+        assert a.vipctl("service", "drain", "log", servers[0], "--wait", "--timeout", before_senders_end)["settled"] is True
         stop_sink(cluster, servers[0])
         for sender in senders:
             assert sender.stdout.readline() == "done\n"
