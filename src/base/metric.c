@@ -53,6 +53,9 @@ static const struct metric METRICS[] = {
     /** See [Held, but not serving](../configure/health.md#held-but-not-serving). */
     [METRIC_VIP_SERVING] = {"vip_serving", "gauge", "vip",
         "0 while the VIP is not held, or is held but not serving, and otherwise 1."},
+    /** See [Work on a server](../operate/pause.md). */
+    [METRIC_VIP_PAUSED] = {"vip_paused", "gauge", "vip",
+        "1 while the VIP is paused, and otherwise 0."},
     /** Only [stateless VIPs](../configure/stateless.md#without-a-quorum) have it. */
     [METRIC_VIP_WITHOUT_QUORUM] = {"vip_without_quorum", "gauge", "vip",
         "1 on the node that serves the VIP without a quorum, and otherwise 0."},

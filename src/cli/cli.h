@@ -366,6 +366,7 @@ uint64_t now_ms(void); /* of a clock that goes on while the host is suspended */
 int64_t wall_ms(void); /* Unix time */
 const char *text_ago(int64_t ms, char buf[TEXT_SIZE]);      /* Unix ms: "3m ago" */
 const char *text_time(int64_t ms, char buf[TEXT_SIZE]);     /* Unix ms: local date and time */
+const char *text_time_left(uint64_t ms, char buf[TEXT_SIZE]); /* rounded up: "45s", "12m", "3h 20m" */
 const char *text_duration(uint64_t ms, char buf[TEXT_SIZE]); /* as options take it: 2s, 500ms */
 const char *text_took(int64_t ms, char buf[32]);             /* "350ms", "12.3s", "4m 05s", "2h 10m" */
 /* Without control characters, and without those that change the direction of the text around them. `buf` may be the text. */
@@ -379,6 +380,7 @@ const char *text_backend(const struct vipd_value *row, char buf[TEXT_SIZE]); /* 
 /* The same, and coloured(), in memory of the block that they stand in. */
 #define AGO(ms) text_ago(ms, (char[TEXT_SIZE]){ 0 })
 #define TIME(ms) text_time(ms, (char[TEXT_SIZE]){ 0 })
+#define TIME_LEFT(ms) text_time_left(ms, (char[TEXT_SIZE]){ 0 })
 #define DURATION(ms) text_duration(ms, (char[TEXT_SIZE]){ 0 })
 #define TOOK(ms) text_took(ms, (char[32]){ 0 })
 #define JOIN(list) text_join(list, ", ", (char[TEXT_SIZE]){ 0 })

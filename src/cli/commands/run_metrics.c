@@ -172,6 +172,12 @@ static void show_reached(struct metrics *metrics, const struct vipd_value *rows,
             sample(metrics, "vip", get_text(row, "name"), get_bool(row, "serving"));
         }
     }
+    begin_family(metrics, METRIC_VIP_PAUSED);
+    FOR_EACH (row, rows) {
+        if (!many || has_text(row, "owner", node)) {
+            sample(metrics, "vip", get_text(row, "name"), vipd_get(row, "paused_until_ms") != NULL);
+        }
+    }
     begin_family(metrics, METRIC_VIP_WITHOUT_QUORUM);
     FOR_EACH (row, rows) {
         if (get_bool(row, "stateless") && (!many || has_text(row, "owner", node))) {

@@ -11,6 +11,9 @@ static const char *cell(const struct vipd_value *row, const char *key, char buf[
     if (streq(key, "reason")) {
         return phrase_for_move_reason(row);
     }
+    if (streq(key, "pause_left_ms") && vipd_get(row, key) != NULL) {
+        return text_format(buf, TEXT_SIZE, "%.60s left", TIME_LEFT(get_uint(row, key)));
+    }
     if (!streq(key, "owner")) {
         return NULL;
     }
@@ -27,7 +30,7 @@ int run_vip_list(struct cli *cli)
     }
     return cli_rows(cli, "vip.list", args, cli->n_given > 0 ? "no VIPs match" : "no VIPs; to add one, see vipctl vip add --help",
                     "NAME:name ADDRESS:address DEV:dev OWNER:owner STATE:state >SINCE:state_since_ms REASON:reason +NODES:nodes +GROUP:group +PREFER:prefer "
-                    "+APART:apart_from +PINNED:pinned +REQUIRE:require +HOOKS:hooks >+MOVED:moved +REACHABLE:reached ?NOT-SERVING:serving_why ?WHY:why", cell);
+                    "+APART:apart_from +PINNED:pinned +REQUIRE:require +HOOKS:hooks >+MOVED:moved +REACHABLE:reached ?PAUSED:pause_left_ms ?NOT-SERVING:serving_why ?WHY:why", cell);
 }
 
 static const char *field(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE], enum colour *ret)
@@ -40,6 +43,9 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
     *ret = streq(key, "reached") && !get_bool(row, key) ? COLOUR_BAD : COLOUR_NONE;
     if (streq(key, "since_ms")) {
         return text_format(buf, TEXT_SIZE, "%.60s (%.60s)", ago, TIME(since_ms));
+    }
+    if (streq(key, "paused_until_ms") && vipd_get(row, key) != NULL) {
+        return text_format(buf, TEXT_SIZE, "%.60s left (until %.60s)", TIME_LEFT(get_uint(row, "pause_left_ms")), TIME(get_int(row, key)));
     }
     if (streq(key, "foreign") && foreign != NULL) {
         return text_format(buf, TEXT_SIZE, "%.63s %.63s%s%.60s", get_text(foreign, "mac"), phrase_for_conflict_outcome(foreign), since_ms != 0 ? "; first seen " : "",
@@ -131,7 +137,7 @@ static const char *format_readiness_cell(const struct vipd_value *row, const cha
 
 static void show(struct cli *cli, const struct vipd_value *row)
 {
-    fields_show(cli, "name:name address:address state:state reachable:reached clients:clients not_serving:serving_why why:why owner:owner:- from:from interface:dev since:since_ms reason:reason", row, field);
+    fields_show(cli, "name:name address:address state:state paused:paused_until_ms reachable:reached clients:clients not_serving:serving_why why:why owner:owner:- from:from interface:dev since:since_ms reason:reason", row, field);
     if (vipd_get(row, "nodes") == NULL) {
         fields_show(cli, "nodes:nodes", row, field);
     }

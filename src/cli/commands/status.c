@@ -20,6 +20,7 @@
 #define MOVES_SHOWN_MAX 5
 #define LOSSES_SHOWN_MAX 5
 #define SLOW_DISKS_SHOWN_MAX 3
+#define PAUSES_SHOWN_MAX 3
 #define KEEPERS_SHOWN_MAX 3
 #define DEFAULT_SCREEN_ROWS 24 /* screen height that is assumed if standard output is not a terminal */
 #define FIXED_ROWS 10          /* screen rows reserved for the summary, table headings and blank lines */
@@ -433,6 +434,29 @@ static unsigned print_kept_connections(struct cli *cli, const struct vipd_value 
     return 1;
 }
 
+/* Prints a line such as "Paused: db (12m left), web (45s left)". Returns the number of lines. */
+static unsigned print_pauses(struct cli *cli, const struct vipd_value *status)
+{
+    uint64_t n_paused = get_uint(status, "paused");
+    unsigned n_shown = 0;
+
+    if (n_paused == 0) {
+        return 0;
+    }
+    say(cli, "%s:", COLOURED("Paused", COLOUR_WARN));
+    for (const struct vipd_value *row = vipd_first(vipd_get(status, "pauses"));
+         row != NULL && n_shown < PAUSES_SHOWN_MAX; row = vipd_next(row)) {
+        say(cli, "%s %s (%s left)", n_shown > 0 ? "," : "", get_text(row, "name"),
+            TIME_LEFT(get_uint(row, "pause_left_ms")));
+        n_shown++;
+    }
+    if (n_paused > n_shown) {
+        say(cli, ", and %ju more", n_paused - n_shown);
+    }
+    say(cli, "\n");
+    return 1;
+}
+
 static const char *format_unheld_vip_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE],
                                           enum colour *ret)
 {
@@ -575,6 +599,11 @@ static const char *format_vip_status_cell(const struct vipd_value *row, const ch
     if (streq(key, "state") && is_vip_unreachable(row)) {
         *ret = COLOUR_BAD;
         return "unreachable";
+    }
+    if (streq(key, "state") && vipd_get(row, "paused_until_ms") != NULL && has_text(row, key, "held") &&
+        !get_bool(row, "outage")) {
+        *ret = COLOUR_WARN;
+        return "paused";
     }
     if (streq(key, "state") && vipd_get(row, "serving_why") != NULL) {
         *ret = COLOUR_BAD;
@@ -772,6 +801,7 @@ static void print_status_screen(struct cli *cli, const struct vipd_value *status
     }
     n_used_rows +=
         status_print_problems(cli, vipd_get(status, "problems"), wide, "!", "vipctl status -o wide");
+    n_used_rows += print_pauses(cli, status);
     n_used_rows += print_service_summary(cli, vipd_get(status, "services"));
     n_used_rows += print_slow_disks(cli, vipd_get(status, "slow_disks"));
     n_used_rows += print_kept_connections(cli, nodes);

@@ -47,6 +47,20 @@ const char *text_ago(int64_t ms, char buf[TEXT_SIZE])
     return text_format(buf, TEXT_SIZE, "%jd%c ago", age_s / steps[i].unit_s, steps[i].letter);
 }
 
+const char *text_time_left(uint64_t ms, char buf[TEXT_SIZE])
+{
+    uint64_t seconds = (ms + 999) / 1000;
+    uint64_t minutes = (seconds + 59) / 60;
+
+    if (seconds < 120) {
+        return text_format(buf, TEXT_SIZE, "%jus", seconds);
+    }
+    if (minutes < 120) {
+        return text_format(buf, TEXT_SIZE, "%jum", minutes);
+    }
+    return text_format(buf, TEXT_SIZE, "%juh %jum", minutes / 60, minutes % 60);
+}
+
 const char *text_time(int64_t ms, char buf[TEXT_SIZE])
 {
     clock_format(ms, "%F %T", buf);

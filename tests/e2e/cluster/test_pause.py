@@ -7,6 +7,7 @@ import pytest
 
 from cluster import CALM, Cluster
 from receivers import WEB, run_inbox
+from service_probes import read_metric
 from test_stale_primary import ask_servers, give_role, run_site, wait_for_servers
 from waits import after, eventually, stays
 from wall_clock import DAY_S, WallClock
@@ -28,6 +29,7 @@ def test_paused_database_restarts_without_a_page_and_still_follows_a_promotion()
         eventually(lambda: cluster.vip("db")["serving"], False)
         stays(lambda: c.vipctl("status"), lambda status: status["outages"] == 0 and status["problems"] == [], until=after(12))
         assert ask_servers(cluster)[0] == "a"
+        assert read_metric(c, 'vipd_vip_paused{vip="db"}') == 1 and "db (30m left)" in c.vipctl_raw("status").stdout
 
         give_role(cluster, "a")
         c.vipctl("vip", "resume", "db", "pool")

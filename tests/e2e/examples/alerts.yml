@@ -30,6 +30,33 @@ tests:
       - {expr: 'ALERTS', eval_time: 30m, exp_samples: []}
       - {expr: 'ALERTS', eval_time: 90m, exp_samples: []}
 
+  - name: the server of a paused VIP is down for ten minutes, and still is when the pause ends
+    interval: 15s
+    input_series:
+      - {series: 'vipd_vip_paused{cluster="p", instance="a", vip="db"}', values: '1x40 0x40'}
+      - {series: 'vipd_vip_held{cluster="p", instance="a", vip="db"}', values: '1x80'}
+      - {series: 'vipd_vip_serving{cluster="p", instance="a", vip="db"}', values: '0x80'}
+      - {series: 'vipd_vip_port_ready{cluster="p", instance="a", vip="db", protocol="tcp", port="5432"}', values: '0x80'}
+      - {series: 'vipd_check_up{cluster="p", instance="a", check="server"}', values: '0x80'}
+      - {series: 'vipd_check_role_holders{cluster="p", instance="a", check="primary"}', values: '0x80'}
+      - {series: 'vipd_backend_up{cluster="p", instance="a", service="sql", backend="x"}', values: '0x80'}
+      - {series: 'vipd_service_up{cluster="p", instance="a", service="sql"}', values: '0x80'}
+      - {series: 'vipd_service_dropped_packets_total{cluster="p", instance="a", reason="no_backend"}', values: '0+5x80'}
+    promql_expr_test:
+      - {expr: 'ALERTS', eval_time: 9m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 18m, exp_samples: [{labels: '{}', value: 7}]}
+
+  - name: another database loses its primary while a VIP is paused
+    interval: 15s
+    input_series:
+      - {series: 'vipd_vip_paused{cluster="p", instance="a", vip="web"}', values: '1x20'}
+      - {series: 'vipd_check_role_holders{cluster="p", instance="a", check="primary"}', values: '0x20'}
+      - {series: 'vipd_problems{cluster="p", instance="a", cause="role-missing", severity="warning"}', values: '1x20'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 2m
+        exp_samples: [{labels: '{alertname="VipdRoleMissing"}', value: 1}]
+
   - name: a standby fails a port of two VIPs
     interval: 15s
     input_series:

@@ -3,6 +3,8 @@
 #
 # The severity "page" wakes the person on call, "ticket" can wait until the next working day, and "info" needs no action.
 # The rules take the cluster's state only from nodes that have a quorum, because a node that is cut off has an outdated view.
+# A paused VIP (vipctl vip pause) raises no alert for its server. The metrics of checks and services do not name their VIPs, so while
+# any VIP is paused, those rules fire only if vipd itself reports their problem.
 groups:
   - name: vipd
     rules:
@@ -37,7 +39,7 @@ groups:
           action: "vipctl status lists the VIPs; vipctl explain vip NAME shows the reason"
 
       - alert: VipNotServing
-        expr: max by (cluster, vip) (vipd_vip_serving == 0 and vipd_vip_held == 1)
+        expr: max by (cluster, vip) (vipd_vip_serving == 0 and vipd_vip_held == 1 unless vipd_vip_paused == 1)
         for: 30s
         labels: {severity: page}
         annotations:
@@ -53,7 +55,7 @@ groups:
           action: "vipctl explain vip {{ $labels.vip }}; vipctl vip move {{ $labels.vip }}"
 
       - alert: VipUnitFails
-        expr: max by (cluster, vip) (vipd_vip_unit_failed) == 1
+        expr: max by (cluster, vip) (vipd_vip_unit_failed unless vipd_vip_paused == 1) == 1
         for: 30s
         labels: {severity: page}
         annotations:
@@ -219,7 +221,9 @@ groups:
           action: "check that host for other real-time processes and for overcommitted CPUs; see docs/reference/timing.md"
 
       - alert: VipdCheckFails
-        expr: vipd_check_up == 0
+        expr: |
+          vipd_check_up == 0
+          unless on (cluster) (vipd_vip_paused == 1 unless on (cluster) vipd_problems{cause="check-failing"} > 0)
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -228,7 +232,7 @@ groups:
 
       # One fault of a node is one alert, however many VIPs have the port. If it takes a VIP down, VipOutage pages.
       - alert: VipdPortFails
-        expr: count by (cluster, instance, protocol, port) (vipd_vip_port_ready == 0)
+        expr: count by (cluster, instance, protocol, port) (vipd_vip_port_ready == 0 unless ignoring (protocol, port) vipd_vip_paused == 1)
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -236,7 +240,9 @@ groups:
           action: "vipctl status names the VIPs and the sign; start the server on that node, or open its firewall"
 
       - alert: VipdRoleMissing
-        expr: max by (cluster, check) (vipd_check_role_holders) == 0
+        expr: |
+          max by (cluster, check) (vipd_check_role_holders) == 0
+          unless on (cluster) (vipd_vip_paused == 1 unless on (cluster) vipd_problems{cause="role-missing"} > 0)
         for: 1m
         labels: {severity: page}
         annotations:
@@ -275,7 +281,9 @@ groups:
           action: "vipctl hook list and journalctl -u vipd on that node"
 
       - alert: VipdBackendDown
-        expr: vipd_backend_up == 0
+        expr: |
+          vipd_backend_up == 0
+          unless on (cluster) (vipd_vip_paused == 1 unless on (cluster) vipd_problems{cause="backend-failing"} > 0)
         for: 2m
         labels: {severity: ticket}
         annotations:
@@ -283,7 +291,9 @@ groups:
           action: "vipctl service show {{ $labels.service }}"
 
       - alert: VipdServiceDown
-        expr: min by (cluster, service) (vipd_service_up) == 0
+        expr: |
+          min by (cluster, service) (vipd_service_up) == 0
+          unless on (cluster) (vipd_vip_paused == 1 unless on (cluster) vipd_problems{cause="backends-failing"} > 0)
         for: 1m
         labels: {severity: page}
         annotations:
@@ -292,7 +302,12 @@ groups:
 
       # irate() reads only the last two samples, so drops that have ended page nobody.
       - alert: VipdServiceRefuses
-        expr: sum by (cluster, reason) (irate(vipd_service_dropped_packets_total{reason=~"no_backend|no_port"}[5m])) > 0
+        expr: |
+          sum by (cluster, reason) (
+            irate(vipd_service_dropped_packets_total{reason="no_port"}[5m])
+            or irate(vipd_service_dropped_packets_total{reason="no_backend"}[5m])
+            unless on (cluster) (vipd_vip_paused == 1 unless on (cluster) vipd_problems{cause="vip-not-serving"} > 0)
+          ) > 0
         for: 1m
         labels: {severity: page}
         annotations:
