@@ -34,6 +34,16 @@ void successor_record_frame(struct core *core, int member, time_ns now)
     }
 }
 
+bool successor_has_seen_any_member(const struct core *core, time_ns now)
+{
+    FOR_ALL(seen_until, core->successor.seen_until) {
+        if (now < *seen_until) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A frame from about the time of the node's last heartbeat says nothing that the heartbeat does not. */
 static bool is_seen_only_on_link(const struct core *core, int slot, time_ns now)
 {

@@ -295,6 +295,40 @@ static int set_up_core(void **state)
     return 0;
 }
 
+/* The links may share a port that limits ARP. */
+static void test_the_links_of_a_lone_holder_take_turns(void **state)
+{
+    constexpr int LINKS_N = 8;
+    constexpr int COUNTED_S = 4;
+    struct bed *bed = *state;
+    struct report report = bed_report(NODE_A, true);
+    int n_beacons[LINKS_N] = {};
+
+    report.n_links = LINKS_N;
+    for (int i = 0; i < LINKS_N; i++) {
+        report.links[i] = report.links[0];
+        report.links[i].name[3] = (char)('0' + i);
+        report.links[i].prefixes[0].addr.bytes[2] = (uint8_t)i;
+        report.links[i].prefixes[0].len = 24;
+        bed->table->nodes[NODE_A].links[i] = report.links[i];
+        bed->table->vips[bed_vip(bed, 200 * i)].settings.stateless = true;
+    }
+    bed->table->nodes[NODE_A].n_links = LINKS_N;
+    bed_applied(bed);
+    bed_step(bed, (struct event){.type = EV_LINKS, .report = &report});
+    (void)advance_clock(bed, STEPS_MAX);
+    for (int step = 0; step < COUNTED_S * 1000 / STEP_MS; step++) {
+        (void)advance_clock(bed, 1);
+        assert_in_range(bed_count(bed, ACT_BEACON), 0, 1);
+        if (bed_count(bed, ACT_BEACON) == 1) {
+            n_beacons[bed_find(bed, ACT_BEACON)->beacon.vip]++;
+        }
+    }
+    FOR_ALL(n, n_beacons) {
+        assert_int_equal(*n, 4 * COUNTED_S / LINKS_N);
+    }
+}
+
 static int tear_down_core(void **state)
 {
     bed_close(*state);
@@ -315,6 +349,7 @@ int main(void)
         CORE_TEST(test_a_holder_that_has_been_paused_leaves_the_vips_to_a_worse_node),
         CORE_TEST(test_a_stray_packet_of_a_stranger_is_corrected),
         CORE_TEST(test_a_holder_yields_silently_to_a_stranger_while_it_answers),
+        CORE_TEST(test_the_links_of_a_lone_holder_take_turns),
         cmocka_unit_test(test_between_nodes_that_hear_each_other_only_the_winner_announces),
     };
 

@@ -6,8 +6,10 @@
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/stateless/link_reports.h"
+#include "ownership/holder/successor.h"
 
 #define ROUTINE_BID_SPACING_NS (900 * MS)
+#define LONE_BID_SPACING_NS (250 * MS) /* between the routine bids of all links */
 #define URGENT_BID_SPACING_NS (250 * MS)
 #define ANSWER_SPACING_NS (100 * MS)
 #define ACTIONS_PER_STEP_MAX 64
@@ -55,7 +57,35 @@ void link_requests_want_bid(struct core *core, unsigned vip, bool is_urgent, tim
     if (is_urgent || core->link_reports.fitness_changed_at > sender->sent_at) {
         sender->is_bid_due |= now >= sender->bid_at + URGENT_BID_SPACING_NS;
     }
-    sender->is_bid_due |= now >= sender->sent_at + ROUTINE_BID_SPACING_NS;
+    /* A member that watches the link needs the next beacon before the last one has expired. */
+    if (!sender->is_bid_due && now >= sender->sent_at + ROUTINE_BID_SPACING_NS) {
+        sender->is_bid_due = successor_has_seen_any_member(core, now);
+    }
+}
+
+/* While no member shows on any link, the routine bids take turns, because the links may share a port that
+ * limits ARP. Urgent bids delay a link's turn for at most one round. */
+static void give_turn_to_routine_bid(struct core *core, time_ns now)
+{
+    struct link_sender *oldest = nullptr;
+    time_ns newest_at = 0;
+    unsigned n_waiting = 0;
+
+    FOR_FIRST(sender, core->link_requests.senders, core->agent.report.n_links) {
+        if (!sender->has_target || sender->is_bid_due || sender->is_answer_due) {
+            continue;
+        }
+        if (oldest == nullptr || sender->sent_at < oldest->sent_at) {
+            oldest = sender;
+        }
+        newest_at = MAX(newest_at, sender->sent_at);
+        n_waiting++;
+    }
+    if (oldest != nullptr && now >= oldest->sent_at + ROUTINE_BID_SPACING_NS) {
+        oldest->is_bid_due =
+            now >= newest_at + LONE_BID_SPACING_NS ||
+            now >= oldest->sent_at + ROUTINE_BID_SPACING_NS + n_waiting * LONE_BID_SPACING_NS;
+    }
 }
 
 void link_requests_want_answer(struct core *core, unsigned vip, time_ns now)
@@ -224,6 +254,7 @@ time_ns link_requests_get_silence(struct core *core, unsigned vip)
 
 void link_requests_finish_scan(struct core *core, time_ns now, struct actions *actions)
 {
+    give_turn_to_routine_bid(core, now);
     FOR_FIRST(sender, core->link_requests.senders, core->agent.report.n_links) {
         bool is_due = sender->is_bid_due || sender->is_answer_due;
 

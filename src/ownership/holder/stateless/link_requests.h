@@ -7,7 +7,7 @@
 
 #include "ownership/core_state.h"
 
-/* Requests bids on the VIP's link: four a second if they are urgent, and otherwise about one. */
+/* Requests bids on the VIP's link: four a second if they are urgent, and otherwise at most about one. */
 void link_requests_want_bid(struct core *core, unsigned vip, bool is_urgent, time_ns now);
 
 /* Requests the answer to a bid on the link of a VIP that this node holds, if a bid has arrived there. */
