@@ -18,7 +18,6 @@
 #include "api/cluster/metrics.h"
 #include "base/log.h"
 #include "document/config.h"
-#include "io/net/arp_budget.h"
 #include "io/net/netlink.h"
 #include "io/net/requester.h"
 #include "io/process/child.h"
@@ -100,7 +99,6 @@ struct context
     /* Every module may add to these counters. */
     struct api_metrics *metrics;
     struct drop_counters *counters;
-    struct arp_budget *arp_budget;
 
     const struct context_ops *ops;
     void *ud;

@@ -38,7 +38,6 @@ struct daemon
     struct dispatcher *dispatcher;
     struct api_metrics metrics;
     struct drop_counters counters;
-    struct arp_budget arp_budget;
     uv_signal_t term, intr, again, hup;
     struct timer close_timer;
     struct timer ready_timer; /* It runs while the service manager waits for the end of a restart. */
@@ -645,7 +644,6 @@ static void create_modules(struct daemon *d, const struct config *config)
                                   .incarnation = daemon_random(),
                                   .started_ms = daemon_wall_ms(),
                                   .metrics = &d->metrics,
-                                  .arp_budget = &d->arp_budget,
                                   .counters = &d->counters,
                                   .ops = &CONTEXT_OPS,
                                   .ud = d};

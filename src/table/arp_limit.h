@@ -2,14 +2,12 @@
 #define VIPD_TABLE_ARP_LIMIT_H
 
 /* Says in which clusters frames of ARP and neighbour discovery wait for their turn
- * (docs/design/addresses.md, "The budget"). */
+ * (docs/design/addresses.md, "The limit"). */
 
 #include "base/base.h"
 
 /* Without `announce.rate`, a cluster with more VIPs than this puts speed before a switch's limit. */
 #define ARP_LIMIT_VIPS_MAX 8
-/* The frames of a failover of so few VIPs fit into one second, even with both forms of ARP. */
-#define ARP_LIMIT_FEW_VIPS 4
 
 struct table;
 
@@ -20,13 +18,6 @@ uint32_t arp_limit_count_vips(const struct table *table);
 static inline bool arp_limit_applies(uint32_t rate, uint32_t n_vips)
 {
     return rate > 0 || (n_vips > 0 && n_vips <= ARP_LIMIT_VIPS_MAX);
-}
-
-/* Returns whether the first announcements of a failover can take so much of one second's frames that the
- * prober must cause next to none. */
-static inline bool arp_limit_is_tight(uint32_t n_vips)
-{
-    return n_vips > ARP_LIMIT_FEW_VIPS && n_vips <= ARP_LIMIT_VIPS_MAX;
 }
 
 #endif

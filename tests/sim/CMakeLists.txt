@@ -4,8 +4,9 @@ file(GLOB sim_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 file(GLOB_RECURSE sim_product CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/table/*.c
   ${PROJECT_SOURCE_DIR}/src/placement/*.c ${PROJECT_SOURCE_DIR}/src/ownership/*.c ${PROJECT_SOURCE_DIR}/src/wire/*.c
   ${PROJECT_SOURCE_DIR}/src/io/raft/consensus*.c ${PROJECT_SOURCE_DIR}/src/io/raft/replica.c
-  ${PROJECT_SOURCE_DIR}/src/daemon/cluster/admission_rules.c ${PROJECT_SOURCE_DIR}/src/io/net/announce.c
-  ${PROJECT_SOURCE_DIR}/src/io/net/probe.c ${PROJECT_SOURCE_DIR}/src/io/net/arp_budget.c)
+  ${PROJECT_SOURCE_DIR}/src/daemon/cluster/admission_rules.c ${PROJECT_SOURCE_DIR}/src/io/net/announcer.c
+  ${PROJECT_SOURCE_DIR}/src/io/net/conflict_probes.c ${PROJECT_SOURCE_DIR}/src/io/net/arp_queue.c
+  ${PROJECT_SOURCE_DIR}/src/io/net/arp_pacing.c)
 list(APPEND sim_product ${PROJECT_SOURCE_DIR}/src/base/addr.c ${PROJECT_SOURCE_DIR}/src/base/duration.c ${PROJECT_SOURCE_DIR}/src/base/url.c ${PROJECT_SOURCE_DIR}/src/base/utf8.c
      ${PROJECT_SOURCE_DIR}/src/base/backoff.c ${PROJECT_SOURCE_DIR}/src/base/buffer.c ${PROJECT_SOURCE_DIR}/src/base/histogram.c ${PROJECT_SOURCE_DIR}/src/base/periods.c ${PROJECT_SOURCE_DIR}/src/base/secret.c
      ${PROJECT_SOURCE_DIR}/src/base/base64.c ${PROJECT_SOURCE_DIR}/src/base/json_string.c ${PROJECT_SOURCE_DIR}/src/base/unit_message.c

@@ -49,7 +49,7 @@ void foreign_timer(int address, uint64_t number)
     }
 }
 
-/* ------------------------------------------------------------------ probes (daemon/vip/conflict.c, io/net/probe.c) */
+/* ------------------------------------------------------------------ probes (daemon/vip/conflict.c, io/net/conflict_probes.c) */
 
 void foreign_probe(struct sim_node *node, const struct action *action)
 {

@@ -1,5 +1,5 @@
 /* With --clients, a node sends its announcements and probes with the daemon's own announcer, prober and ARP
- * budget. This file calls them as src/daemon/vip does, and replaces the event loop and the sockets below
+ * queue. This file calls them as src/daemon/vip does, and replaces the event loop and the sockets below
  * them.
  */
 
@@ -7,28 +7,25 @@
 #include <stdlib.h>
 
 #include "base/log.h"
-#include "io/net/announce.h"
-#include "io/net/device.h"
-#include "io/net/probe.h"
-#include "io/process/handles.h"
-#include "io/process/pages.h"
+#include "io/net/announcer.h"
+#include "io/net/conflict_probes.h"
 #include "sim.h"
 #include "wire/arp_nd.h"
 #include "wire/heartbeat.h"
 
 #define DEV "eth0"
-#define TIMERS_MAX 4
-#define TIMER_STOPPED UINT64_MAX
+#define FIRST_FD (1 << 30) /* No real descriptor has such a number, so closing one does no harm. */
 
 static struct sender
 {
     uv_loop_t loop; /* Its data is the node. */
-    struct arp_budget budget;
-    struct announce *announce;
-    struct probe *probe;
-    uv_timer_t *timers[TIMERS_MAX];
-    int n_timers;
+    struct arp_queue *queue;
+    struct announcer *announcer;
+    struct conflict_probes *probes;
+    uint64_t timer_at; /* by the node's clock, or 0 if the timer is stopped */
 } senders[SIM_NODES];
+
+static int opening_host;
 
 /* ---------------------------------------------------------------- The event loop */
 
@@ -37,78 +34,40 @@ uint64_t uv_now(const uv_loop_t *loop)
     return clock_own(loop->data) / MS;
 }
 
-int uv_timer_start(uv_timer_t *timer, uv_timer_cb callback, uint64_t timeout_ms, uint64_t repeat_ms)
+static void set_timer(void *ud, uint64_t delay_ms)
 {
-    timer->timer_cb = callback;
-    timer->timeout = uv_now(timer->loop) + timeout_ms;
-    return 0;
-}
+    const struct sim_node *node = ud;
+    struct sender *sender = &senders[node->slot];
 
-int uv_timer_stop(uv_timer_t *timer)
-{
-    timer->timeout = TIMER_STOPPED;
-    return 0;
-}
-
-void *handles_new(uv_loop_t *loop, size_t size, void (*release)(void *self))
-{
-    struct handles *handles = calloc(1, size);
-
-    if (handles != NULL) {
-        handles->loop = loop;
-    }
-    return handles;
-}
-
-void handles_add_timer(void *self, uv_timer_t *timer)
-{
-    struct handles *handles = self;
-    struct sender *sender = &senders[((const struct sim_node *)handles->loop->data)->slot];
-
-    if (sender->n_timers == TIMERS_MAX) {
-        abort();
-    }
-    *timer = (uv_timer_t){.data = self, .loop = handles->loop, .timeout = TIMER_STOPPED};
-    sender->timers[sender->n_timers++] = timer;
-}
-
-void handles_close(void *self)
-{
-    free(self);
+    sender->timer_at = (uv_now(&sender->loop) + delay_ms) * MS;
 }
 
 uint64_t sender_get_due_time(const struct sim_node *node)
 {
-    const struct sender *sender = &senders[node->slot];
-    uint64_t due_ms = TIMER_STOPPED;
-
-    for (int i = 0; i < sender->n_timers; i++) {
-        due_ms = MIN(due_ms, sender->timers[i]->timeout);
-    }
-    return due_ms == TIMER_STOPPED ? UINT64_MAX : due_ms * MS;
+    return senders[node->slot].timer_at != 0 ? senders[node->slot].timer_at : UINT64_MAX;
 }
 
 bool sender_run_due_timer(struct sim_node *node)
 {
-    const struct sender *sender = &senders[node->slot];
-
-    for (int i = 0; i < sender->n_timers; i++) {
-        uv_timer_t *timer = sender->timers[i];
-
-        if (timer->timeout <= uv_now(&sender->loop)) {
-            timer->timeout = TIMER_STOPPED;
-            timer->timer_cb(timer);
-            return true;
-        }
+    if (sender_get_due_time(node) > clock_own(node)) {
+        return false;
     }
-    return false;
+    senders[node->slot].timer_at = 0;
+    arp_queue_run(senders[node->slot].queue);
+    return true;
 }
 
-/* ---------------------------------------------------------------- Sockets, whose descriptor is the host */
+/* ---------------------------------------------------------------- Sockets, whose descriptor names the host
+ */
+
+static int find_port(void *ud, const char *dev)
+{
+    return 0;
+}
 
 int socket_open(int domain, int type, int protocol)
 {
-    return 0;
+    return FIRST_FD + opening_host;
 }
 
 int socket_set(int fd, int level, int option, int value)
@@ -120,18 +79,10 @@ void socket_room(int fd, int option, int bytes)
 {
 }
 
-int handles_adopt_fd(void *self, int fd)
-{
-    struct handles *handles = self;
-
-    handles->fd = ((const struct sim_node *)handles->loop->data)->slot;
-    return 0;
-}
-
 int device_query_address(int fd, const char *dev, struct device_address *ret)
 {
     *ret = (struct device_address){.ifindex = 2, .ethernet = true};
-    foreign_mac(fd, 0, ret->mac);
+    foreign_mac(fd - FIRST_FD, 0, ret->mac);
     return 0;
 }
 
@@ -142,28 +93,25 @@ int device_read_sysctl(int family, const char *dev, const char *name)
 
 int device_send_frame(int fd, const struct device_address *device, const uint8_t *frame, size_t size)
 {
+    int host = fd - FIRST_FD;
     struct arp_nd message;
     struct addr addr;
 
-    if (!world.nodes[fd].kernel.link_up) {
+    if (!world.nodes[host].kernel.link_up) {
         return -ENETDOWN;
     }
     if (arp_nd_parse(frame, size, &message) != 0) {
-        world_violated(VIOLATION_BUG, "%c sends a frame that is no ARP packet", 'a' + fd);
+        world_violated(VIOLATION_BUG, "%c sends a frame that is no ARP packet", 'a' + host);
     } else if (arp_nd_claim(&message, &addr)) {
-        kernel_sent(&world.nodes[fd], address_index(&addr));
+        kernel_sent(&world.nodes[host], address_index(&addr));
     } else if (arp_nd_probes(&message, &addr)) {
         struct beacon beacon;
         bool has_beacon =
             message.payload != NULL && beacon_decode(message.payload, message.payload_size, &beacon) == 0;
 
-        segment_send_probe(fd, address_index(&addr), has_beacon ? &beacon : NULL);
+        segment_send_probe(host, address_index(&addr), has_beacon ? &beacon : NULL);
     }
     return 0;
-}
-
-void pages_give_back(void *memory, size_t size)
-{
 }
 
 void log_write(enum log_id id, const char *format, ...)
@@ -191,13 +139,11 @@ static void probe_held_vip(void *ud, uint16_t vip)
     const struct sim_node *node = ud;
 
     if (core_may_probe_held_vip(node->core, vip, clock_own(node))) {
-        (void)probe_once(senders[node->slot].probe, DEV, get_vip_address(node, vip), &UNSPECIFIED);
-    }
-}
+        const struct probe_frame frame = {
+            .dev = DEV, .target = get_vip_address(node, vip), .sender = &UNSPECIFIED};
 
-static int list_no_users(void *ud, uint16_t vip, uint32_t *at, struct announce_user ret[ANNOUNCE_USERS_MAX])
-{
-    return 0;
+        conflict_probes_send(senders[node->slot].probes, &frame);
+    }
 }
 
 static bool is_probe_wanted(void *ud, uint16_t vip)
@@ -219,16 +165,23 @@ static void on_probe_over(void *ud, uint16_t vip, uint64_t moved, bool failed)
 
 void sender_open(struct sim_node *node)
 {
-    static const struct announce_ops ANNOUNCE_OPS = {
-        .may = may_announce, .doubt = probe_held_vip, .users = list_no_users};
-    static const struct probe_ops PROBE_OPS = {
-        .wanted = is_probe_wanted, .is_last_resort = is_last_resort_probe, .over = on_probe_over};
+    static const struct arp_queue_ops QUEUE_OPS = {.find_port = find_port, .set_timer = set_timer};
+    static const struct announcer_ops ANNOUNCER_OPS = {.may_claim = may_announce,
+                                                       .send_probe = probe_held_vip};
+    static const struct conflict_probes_ops PROBE_OPS = {
+        .is_wanted = is_probe_wanted, .is_last_resort = is_last_resort_probe, .finished = on_probe_over};
     struct sender *sender = &senders[node->slot];
 
     sender_close(node); /* An abort of the product leaves the objects of the previous seed. */
     sender->loop.data = node;
-    if (announce_init(&sender->announce, &sender->loop, &sender->budget, &ANNOUNCE_OPS, node) != 0 ||
-        probe_init(&sender->probe, &sender->loop, &sender->budget, &PROBE_OPS, node) != 0) {
+    opening_host = node->slot;
+    sender->queue = arp_queue_new(&sender->loop, &QUEUE_OPS, node);
+    if (sender->queue == NULL || arp_queue_open(sender->queue) != 0) {
+        abort();
+    }
+    sender->announcer = announcer_new(sender->queue, &ANNOUNCER_OPS, node);
+    sender->probes = conflict_probes_new(sender->queue, &PROBE_OPS, node);
+    if (sender->announcer == NULL || sender->probes == NULL) {
         abort();
     }
 }
@@ -237,8 +190,11 @@ void sender_close(const struct sim_node *node)
 {
     struct sender *sender = &senders[node->slot];
 
-    announce_close(sender->announce);
-    probe_close(sender->probe);
+    announcer_free(sender->announcer);
+    conflict_probes_free(sender->probes);
+    if (sender->queue != NULL) {
+        arp_queue_free(sender->queue);
+    }
     *sender = (struct sender){0};
 }
 
@@ -249,32 +205,56 @@ static void start_announcing(const struct sim_node *node, uint16_t vip)
                                          .interval_ms = settings->announce_interval_ms,
                                          .refresh_ms = settings->announce_refresh_ms};
 
-    if (announce_start(senders[node->slot].announce, vip, DEV, get_vip_address(node, vip), &burst) < 0) {
+    if (announcer_start(senders[node->slot].announcer, vip, DEV, get_vip_address(node, vip), &burst) < 0) {
         world_violated(VIOLATION_BUG, "%c cannot announce a VIP", 'a' + node->slot);
     }
+}
+
+static void start_probing(const struct sim_node *node, const struct action *action)
+{
+    const struct probe_round round = {.token = action->probe.moved,
+                                      .dev = DEV,
+                                      .target = *get_vip_address(node, action->probe.vip),
+                                      .n_frames = PROBES_N,
+                                      .interval_ms = action->probe.interval_ms,
+                                      .can_wait = action->probe.can_wait};
+
+    if (conflict_probes_start(senders[node->slot].probes, action->probe.vip, &round) < 0) {
+        world_violated(VIOLATION_BUG, "%c cannot probe for a VIP", 'a' + node->slot);
+    }
+}
+
+static void send_beacon(const struct sim_node *node, const struct action *action)
+{
+    uint8_t bytes[BEACON_BYTES_MAX];
+    const struct probe_frame frame = {.dev = DEV,
+                                      .target = get_vip_address(node, action->beacon.vip),
+                                      .sender = &UNSPECIFIED,
+                                      .is_marked = true,
+                                      .key = action->beacon.vip,
+                                      .payload = bytes,
+                                      .payload_size = beacon_encode(&action->beacon.content, bytes)};
+
+    conflict_probes_send(senders[node->slot].probes, &frame);
 }
 
 bool sender_execute(struct sim_node *node, const struct action *action)
 {
     struct sender *sender = &senders[node->slot];
+    struct arp_policy *policy = arp_queue_get_policy(sender->queue);
 
-    sender->budget.rate = stateless_get_vip_table(node)->settings.announce_rate;
-    sender->budget.n_cluster_vips = (uint32_t)world.n_addresses;
+    policy->rate = stateless_get_vip_table(node)->settings.announce_rate;
+    policy->n_cluster_vips = (uint32_t)world.n_addresses;
     if (action->type == ACT_ANNOUNCE) {
         start_announcing(node, action->vip);
     } else if (action->type == ACT_DEFEND) {
-        announce_once(sender->announce, action->vip);
+        announcer_defend(sender->announcer, action->vip);
     } else if (action->type == ACT_SILENCE) {
-        announce_stop(sender->announce, action->vip);
+        announcer_stop(sender->announcer, action->vip);
     } else if (action->type == ACT_PROBE) {
-        probe_start(sender->probe, action->probe.vip, action->probe.moved, DEV,
-                    get_vip_address(node, action->probe.vip), &(struct probe_sources){0}, PROBES_N,
-                    action->probe.interval_ms, action->probe.can_wait);
+        start_probing(node, action);
     } else if (action->type == ACT_BEACON) {
-        uint8_t bytes[BEACON_BYTES_MAX];
-
-        probe_with_payload(sender->probe, action->beacon.vip, DEV, get_vip_address(node, action->beacon.vip),
-                           &UNSPECIFIED, bytes, beacon_encode(&action->beacon.content, bytes));
+        send_beacon(node, action);
     } else {
         return false;
     }

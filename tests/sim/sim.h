@@ -263,7 +263,7 @@ enum start_phase
     STARTED,
 };
 
-/* io/net/probe.c's part of a probe. */
+/* io/net/conflict_probes.c's part of a probe. */
 struct probing
 {
     bool on, sent;

@@ -190,11 +190,12 @@ static bool leads_to_gateway(const struct presence *presence, const struct link 
 static void solicit_gateway(struct presence *presence, const struct addr *gateway)
 {
     const struct report *report = own_report_get(presence->deps.own_report);
-    struct arp_budget *budget = presence->context->arp_budget;
+    const struct table *table = presence->context->table;
 
-    /* The next round cannot wait for the budget. */
-    if (arp_limit_applies(budget->rate, budget->n_cluster_vips)) {
-        arp_budget_reserve(budget, uv_now(presence->context->loop) + PAIR_PROBE_ROUND_MS + ROUND_LATENESS_MS);
+    /* The next round cannot wait in the ARP queue. */
+    if (arp_limit_applies(table->settings.announce_rate, arp_limit_count_vips(table))) {
+        arp_queue_reserve(conflict_get_arp_queue(presence->deps.conflict),
+                          PAIR_PROBE_ROUND_MS + ROUND_LATENESS_MS);
     }
     FOR_FIRST(link, report->links, report->n_links) {
         if (leads_to_gateway(presence, link, gateway)) {

@@ -10,37 +10,31 @@ constexpr unsigned REQUESTS_PER_CHECK = 3;
 /* One reply for the owner's address proves nothing, because the kernel may have asked for it too. */
 constexpr unsigned OWNER_REPLIES_MIN = 2;
 constexpr uint32_t REPLY_TIMEOUT_TICKS = 3;
-/* Announcements can use up a low `announce.rate` for ever, so a turn waits for the budget only this long. */
-constexpr uint32_t BUDGET_WAIT_MAX_TICKS = 25;
 
-bool arp_check_has_turn(struct arp_check *check, const struct reach_round *round)
+bool arp_check_has_turn(struct arp_check *check, const struct reach_round *round,
+                        const struct probed_vip *vip)
 {
-    const struct context *context = round->context;
-
-    if (!arp_budget_ask_turn(context->arp_budget, ARP_REPEAT, uv_now(context->loop)) &&
-        check->n_refusals < BUDGET_WAIT_MAX_TICKS) {
-        check->n_refusals++;
-        return false;
+    if (!check->is_waiting) {
+        arp_queue_submit(conflict_get_arp_queue(round->conflict), &check->ticket,
+                         reach_get_own_node(round)->links[vip->link].name, ARP_CHECK);
     }
-    check->n_refusals = 0;
-    return true;
+    check->is_waiting = check->ticket.is_queued;
+    return !check->is_waiting;
 }
 
 /* The owner replies to all probers of the VIP, so more probers wait longer after a frame. */
-static void book_frame(struct arp_check *check, const struct reach_round *round)
+static void delay_next_frame(struct arp_check *check, const struct reach_round *round)
 {
-    const struct context *context = round->context;
-    uint64_t probers = reach_select_probers(context->table, check->found.vip.slot);
+    uint64_t probers = reach_select_probers(round->context->table, check->found.vip.slot);
 
-    arp_budget_book(context->arp_budget, ARP_REPEAT, uv_now(context->loop), 0);
     check->next_tick = round->tick + MAX((uint32_t)__builtin_popcountll(probers) + 1, REPLY_TIMEOUT_TICKS);
 }
 
 void arp_check_book_kernel_request(struct arp_check *check, const struct reach_round *round)
 {
-    book_frame(check, round);
-    /* The result only says whether a switch may drop the frame. */
-    (void)arp_budget_charge(round->context->arp_budget, uv_now(round->context->loop));
+    delay_next_frame(check, round);
+    arp_queue_count_frame(conflict_get_arp_queue(round->conflict),
+                          reach_get_own_node(round)->links[check->found.vip.link].name);
 }
 
 static void send_request(struct arp_check *check, const struct reach_round *round, const struct addr *addr)
@@ -49,7 +43,7 @@ static void send_request(struct arp_check *check, const struct reach_round *roun
     struct addr own = {};
 
     (void)link_address_beside(link, addr, &own); /* Without an own address the source stays unspecified. */
-    book_frame(check, round);
+    delay_next_frame(check, round);
     conflict_solicit(round->conflict, link->name, addr, &own);
     log_write(LOG_PROBE, "to=%s protocol=%s event=sent", ADDR_TEXT(addr), addr->family == 6 ? "nd" : "arp");
 }
@@ -139,7 +133,7 @@ bool arp_check_continue(struct arp_check *check, const struct reach_round *round
         *ret = resolution;
         return true;
     }
-    if (is_due && arp_check_has_turn(check, round)) {
+    if (is_due && arp_check_has_turn(check, round, &found->vip)) {
         send_requests(check, round);
     }
     return false;

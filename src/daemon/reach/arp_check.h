@@ -5,6 +5,7 @@
  * (docs/design/reachability.md). It sends the requests itself, because the kernel's could not be paced. */
 
 #include "daemon/reach/round.h"
+#include "io/net/arp_queue.h"
 #include "wire/arp_nd.h"
 
 enum resolution
@@ -29,8 +30,9 @@ struct probed_vip
 /* It begins zeroed. */
 struct arp_check
 {
-    uint32_t next_tick;  /* No frame is sent sooner. */
-    uint32_t n_refusals; /* consecutive ticks in which the budget had no room */
+    uint32_t next_tick; /* No frame is sent sooner. */
+    struct arp_ticket ticket;
+    bool is_waiting; /* The ticket has had to wait. Once it has left the queue, its turn is unused. */
 
     struct arp_findings
     {
@@ -45,8 +47,10 @@ struct arp_check
     } found;
 };
 
-/* Returns whether a frame may be sent in this tick. Ask only if one is waiting. */
-bool arp_check_has_turn(struct arp_check *check, const struct reach_round *round);
+/* Returns whether a request for the VIP may be sent in this tick. If not, the check waits in the ARP queue.
+ */
+bool arp_check_has_turn(struct arp_check *check, const struct reach_round *round,
+                        const struct probed_vip *vip);
 
 /* Uses the turn to begin a check. */
 void arp_check_start(struct arp_check *check, const struct reach_round *round, const struct probed_vip *vip);

@@ -491,7 +491,7 @@ static void start_next_check(struct vip_probes *probes)
         if (!find_due_check(probes, queue, &vip)) {
             continue;
         }
-        if (!arp_check_has_turn(&probes->check, round)) {
+        if (!arp_check_has_turn(&probes->check, round, &vip)) {
             return;
         }
         if (queue == QUEUE_HEALTHY) {

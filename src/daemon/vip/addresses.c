@@ -6,7 +6,7 @@
 
 #include "daemon/timer.h"
 #include "daemon/vip/interim.h"
-#include "io/net/announce.h"
+#include "io/net/announcer.h"
 #include "table/pair.h"
 #include "table/vip/vmac.h"
 
@@ -38,7 +38,7 @@ struct addresses
     struct addresses_deps deps;
     const struct addresses_ops *ops;
     void *ud;
-    struct announce *announce;
+    struct announcer *announcer; /* nullptr unless the module is open */
     struct interim *interim;
     struct timer renew_timer;
     int next_renewed_slot; /* The next batch of renewals begins at this VIP. */
@@ -153,20 +153,21 @@ static void probe_for_conflict(void *ud, uint16_t slot)
     conflict_probe_held_vip(addresses->deps.conflict, slot);
 }
 
-static int list_vip_clients(void *ud, uint16_t slot, uint32_t *at,
-                            struct announce_user ret[ANNOUNCE_USERS_MAX])
+static bool find_next_client(void *ud, uint16_t slot, uint32_t *cursor, struct vip_client *ret)
 {
     const struct addresses *addresses = ud;
 
-    return conflict_list_clients(addresses->deps.conflict, slot, at, ret);
+    return conflict_find_next_client(addresses->deps.conflict, slot, cursor, ret);
 }
 
 /* A node that holds a VIP without its peer is about to probe the gateway, for the exclusive VIPs. */
-static void reserve_room_for_takeover(const struct context *context, uint16_t slot)
+static void reserve_room_for_takeover(const struct addresses *addresses, uint16_t slot)
 {
+    const struct context *context = addresses->context;
+
     if (pair_get_arbiter_kind(&context->table->pair) == ARBITER_GATEWAY &&
         core_holds_by_link(context->core, slot)) {
-        arp_budget_reserve(context->arp_budget, uv_now(context->loop) + PENDING_TAKEOVER_MS);
+        arp_queue_reserve(conflict_get_arp_queue(addresses->deps.conflict), PENDING_TAKEOVER_MS);
     }
 }
 
@@ -180,15 +181,15 @@ void addresses_announce(struct addresses *addresses, uint16_t slot)
         make_address_request(addresses, slot, core_link_for(context->core, slot), mac);
 
     /* Some VIPs get no ARP or ND announcements, because BGP or a cloud provider directs their traffic. */
-    if (!addresses->announce || item.dev[0] == '\0' || !vip_is_announced(vip)) {
+    if (!addresses->announcer || item.dev[0] == '\0' || !vip_is_announced(vip)) {
         return;
     }
     const struct announce_burst burst = {.count = settings->announce_count,
                                          .interval_ms = settings->announce_interval_ms,
                                          .refresh_ms = settings->announce_refresh_ms};
     conflict_update_arp_limit(addresses->deps.conflict);
-    reserve_room_for_takeover(context, slot);
-    int err = announce_start(addresses->announce, slot, item.dev, &vip->address.addr, &burst);
+    reserve_room_for_takeover(addresses, slot);
+    int err = announcer_start(addresses->announcer, slot, item.dev, &vip->address.addr, &burst);
     if (err < 0) {
         log_write(LOG_NETLINK, "what=announce vip=%s error=\"%s\"", vip->name, strerror(-err));
     }
@@ -196,15 +197,15 @@ void addresses_announce(struct addresses *addresses, uint16_t slot)
 
 void addresses_defend_vip(struct addresses *addresses, uint16_t slot)
 {
-    if (addresses->announce) {
-        announce_once(addresses->announce, slot);
+    if (addresses->announcer) {
+        announcer_defend(addresses->announcer, slot);
     }
 }
 
 void addresses_stop_announcing(struct addresses *addresses, uint16_t slot)
 {
-    if (addresses->announce) {
-        announce_stop(addresses->announce, slot);
+    if (addresses->announcer) {
+        announcer_stop(addresses->announcer, slot);
     }
 }
 
@@ -212,10 +213,10 @@ void addresses_announce_vips_on_link(struct addresses *addresses, const char *de
 {
     const struct context *context = addresses->context;
 
-    if (!addresses->announce) {
+    if (!addresses->announcer) {
         return;
     }
-    announce_again(addresses->announce, dev);
+    announcer_restart_link(addresses->announcer, dev);
     FOR_USED_VIPS(slot, vip, context->table) {
         if (!vip->settings.vmac) {
             continue;
@@ -232,13 +233,13 @@ void addresses_announce_new_mac(struct addresses *addresses, const char *dev)
     const struct netlink *netlink = addresses->context->netlink;
     const struct report *report = own_report_get(addresses->deps.own_report);
 
-    if (!addresses->announce) {
+    if (!addresses->announcer) {
         return;
     }
     /* VIPs may refer to the interface by any of its names. */
     FOR_FIRST(link, report->links, report->n_links) {
         if (netlink_index(netlink, link->name) == netlink_index(netlink, dev)) {
-            announce_again(addresses->announce, link->name);
+            announcer_restart_link(addresses->announcer, link->name);
         }
     }
 }
@@ -247,11 +248,11 @@ void addresses_update_metrics(const struct addresses *addresses)
 {
     struct api_metrics *metrics = addresses->context->metrics;
 
-    if (!addresses->announce) {
+    if (!addresses->announcer) {
         return;
     }
-    metrics->announcements = announce_stats(addresses->announce).sent;
-    metrics->announcements_failed = announce_stats(addresses->announce).failed;
+    metrics->announcements = announcer_get_stats(addresses->announcer).n_sent;
+    metrics->announcements_failed = announcer_get_stats(addresses->announcer).n_failed;
 }
 
 /* ---------------------------------------------------------------- Lifetimes and renewals */
@@ -501,7 +502,7 @@ enum netlink_form addresses_repair_vip_address(struct addresses *addresses, int 
         break;
     }
     /* The VIP may have moved to another interface, or its interface may have been renamed. */
-    if (addresses->announce && announce_is_elsewhere(addresses->announce, (uint16_t)slot, item.dev)) {
+    if (addresses->announcer && announcer_is_elsewhere(addresses->announcer, (uint16_t)slot, item.dev)) {
         addresses_announce(addresses, (uint16_t)slot);
     }
     *ret_is_delayed = requester_is_overdue_or_busy(item.result);
@@ -719,15 +720,17 @@ void addresses_free(struct addresses *addresses)
 
 int addresses_open(struct addresses *addresses)
 {
-    static const struct announce_ops OPS = {
-        .may = may_announce_vip, .doubt = probe_for_conflict, .users = list_vip_clients};
+    static const struct announcer_ops OPS = {.may_claim = may_announce_vip,
+                                             .send_probe = probe_for_conflict,
+                                             .find_next_client = find_next_client};
 
     timer_start(&addresses->renew_timer, renew_next_batch, RENEW_BATCH_INTERVAL_MS);
-    return announce_init(&addresses->announce, addresses->context->loop, addresses->context->arp_budget, &OPS,
-                         addresses);
+    addresses->announcer = announcer_new(conflict_get_arp_queue(addresses->deps.conflict), &OPS, addresses);
+    return addresses->announcer != nullptr ? 0 : -ENOMEM;
 }
 
 void addresses_close(struct addresses *addresses)
 {
-    announce_close(addresses->announce);
+    announcer_free(addresses->announcer);
+    addresses->announcer = nullptr;
 }

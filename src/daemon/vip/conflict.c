@@ -2,20 +2,22 @@
  * This host's own kernel does not hear the question, so whoever answers is another one. Every node also remembers who looks for VIPs: a new owner
  * tells them where it is.
  *
- * Happy path: io/net/probe asks, nobody answers, the core is told when the last interval is over. Failure modes: the VIP has no
+ * Happy path: io/net/conflict_probes asks, nobody answers, the core is told when the last interval is over. Failure modes: the VIP has no
  * link any more, or the link could not be asked: told as failed, and the core asks again; somebody answers: io/net/watch sees
  * it as it sees any other claim; somebody asks for it at the same time: likewise (RFC 5227 2.1.1). */
 
 #include "daemon/vip/conflict.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/fnv.h"
+#include "daemon/timer.h"
 #include "daemon/vip/holder_echo.h"
 #include "daemon/vip/member_mac.h"
 #include "daemon/vip/probe_source.h"
-#include "io/net/probe.h"
+#include "io/net/conflict_probes.h"
 #include "io/net/watch.h"
 #include "io/process/pages.h"
 #include "table/arp_limit.h"
@@ -47,12 +49,14 @@ struct conflict_detector
     const struct conflict_ops *ops;
     void *ud;
     struct watch *watch;
-    struct probe *probe;
+    struct arp_queue *queue;
+    struct timer queue_timer;
+    struct conflict_probes *probes; /* NULL unless the module is open */
     struct holder_echo *echo; /* NULL until it is first needed */
     struct use
     {
         struct addr vip;
-        struct announce_user user;
+        struct vip_client user;
     } uses[USERS_MAX + NEAR];
     uint8_t vip_hashes[USERS_MAX + NEAR]; /* the hash of each use's VIP, by which memchr() finds the uses of a VIP quickly */
     unsigned turn;
@@ -123,34 +127,32 @@ static void on_sought(void *ud, const struct addr *target, const struct addr *us
     detector->vip_hashes[place - detector->uses] = hash_vip_address(addr);
 }
 
-int conflict_list_clients(const struct conflict_detector *detector, uint16_t vip, uint32_t *at, struct announce_user ret[ANNOUNCE_USERS_MAX])
+bool conflict_find_next_client(const struct conflict_detector *detector, uint16_t vip, uint32_t *cursor, struct vip_client *ret)
 {
     const struct addr *addr = context_vip_addr(detector->context, vip);
     const struct link *link = core_link_for(detector->context->core, vip);
-    int n = 0;
 
-    if (*at == 0 && link) {
-        FOR_FIRST(hop, link->hops, link->n_hops) {
-            if (hop->family == addr->family) {
-                ret[n++] = (struct announce_user){.addr = *hop};
-            }
+    /* The cursor counts the gateways first, and then the places of `uses`. */
+    while (*cursor < LINK_HOPS_MAX) {
+        int hop = (int)(*cursor)++;
+        if (link != NULL && hop < link->n_hops && link->hops[hop].family == addr->family) {
+            *ret = (struct vip_client){.addr = link->hops[hop]};
+            return true;
         }
     }
-    uint8_t hash = hash_vip_address(addr);
-    while (n < ANNOUNCE_USERS_MAX) {
-        const uint8_t *found = memchr(detector->vip_hashes + *at, hash, LENGTH(detector->uses) - *at);
+    for (size_t index = *cursor - LINK_HOPS_MAX; index < LENGTH(detector->uses); index++) {
+        const uint8_t *found = memchr(detector->vip_hashes + index, hash_vip_address(addr), LENGTH(detector->uses) - index);
         if (found == NULL) {
-            *at = 0;
-            return n;
+            return false;
         }
-        uint32_t index = (uint32_t)(found - detector->vip_hashes);
+        index = (size_t)(found - detector->vip_hashes);
         if (addr_equal(&detector->uses[index].vip, addr)) {
-            ret[n++] = detector->uses[index].user;
+            *ret = detector->uses[index].user;
+            *cursor = LINK_HOPS_MAX + (uint32_t)index + 1;
+            return true;
         }
-        *at = index + 1;
     }
-    *at %= LENGTH(detector->uses);
-    return n;
+    return false;
 }
 
 /* ---------------------------------------------------------------- who has them */
@@ -158,36 +160,45 @@ int conflict_list_clients(const struct conflict_detector *detector, uint16_t vip
 /* The first frame is a probe without a sender, which a host answers whatever its routes and `arp_ignore` are. The others come from this host's
  * own address, because port filters drop such probes. A host answers an IPv6 probe to all nodes (RFC 4861, 7.2.4), which would then send it
  * the packets of a VIP that is held here. */
-static struct probe_sources choose_sources(const struct conflict_detector *detector, const struct link *link, const struct addr *vip)
+static struct probe_round plan_round(const struct conflict_detector *detector, const struct link *link, const struct addr *vip)
 {
-    struct probe_sources sources = {.others = probe_source_choose(detector->context, link, vip)};
+    struct probe_round round = {.target = *vip, .later_sender = probe_source_choose(detector->context, link, vip), .n_frames = PROBES_N};
 
+    TEXT_COPY(round.dev, link->name);
     if (vip->family == 6 && netlink_has(detector->context->netlink, vip)) {
-        sources.first = sources.others;
+        round.first_sender = round.later_sender;
     }
-    return sources;
+    return round;
+}
+
+struct arp_queue *conflict_get_arp_queue(const struct conflict_detector *detector)
+{
+    return detector->queue;
 }
 
 void conflict_update_arp_limit(const struct conflict_detector *detector)
 {
-    const struct context *context = detector->context;
+    struct arp_policy *policy = arp_queue_get_policy(detector->queue);
 
-    context->arp_budget->rate = context->table->settings.announce_rate;
-    context->arp_budget->n_cluster_vips = arp_limit_count_vips(context->table);
+    policy->rate = detector->context->table->settings.announce_rate;
+    policy->n_cluster_vips = arp_limit_count_vips(detector->context->table);
 }
 
 void conflict_start_probe(struct conflict_detector *detector, const struct action *action)
 {
     const struct link *link = core_link_for(detector->context->core, action->probe.vip);
-    const struct addr *vip = context_vip_addr(detector->context, action->probe.vip);
-    if (link && detector->probe) {
-        const struct probe_sources from = choose_sources(detector, link, vip);
+
+    if (link && detector->probes) {
+        struct probe_round round = plan_round(detector, link, context_vip_addr(detector->context, action->probe.vip));
+        round.token = action->probe.moved;
+        round.interval_ms = action->probe.interval_ms;
+        round.can_wait = action->probe.can_wait;
         conflict_update_arp_limit(detector);
-        probe_start(detector->probe, action->probe.vip, action->probe.moved, link->name, vip, &from, PROBES_N, action->probe.interval_ms,
-                    action->probe.can_wait);
-    } else {
-        tell_probe(detector, action->probe.vip, action->probe.moved, true);
+        if (conflict_probes_start(detector->probes, action->probe.vip, &round) == 0) {
+            return;
+        }
     }
+    tell_probe(detector, action->probe.vip, action->probe.moved, true);
 }
 
 void conflict_send_beacon(struct conflict_detector *detector, uint16_t slot, const struct beacon *beacon)
@@ -197,9 +208,10 @@ void conflict_send_beacon(struct conflict_detector *detector, uint16_t slot, con
     const struct addr *vip = context_vip_addr(detector->context, slot);
     uint8_t bytes[BEACON_BYTES_MAX];
 
-    if (link != NULL && detector->probe != NULL) {
+    if (link != NULL && detector->probes != NULL) {
         const struct addr from = probe_source_choose(detector->context, link, vip);
-        probe_with_payload(detector->probe, slot, link->name, vip, &from, bytes, beacon_encode(beacon, bytes));
+        conflict_probes_send(detector->probes, &(struct probe_frame){.dev = link->name, .target = vip, .sender = &from, .is_marked = true, .key = slot,
+                                                                     .payload = bytes, .payload_size = beacon_encode(beacon, bytes)});
     }
 }
 
@@ -216,17 +228,17 @@ void conflict_probe_held_vip(struct conflict_detector *detector, uint16_t slot)
     const struct vip *vip = &detector->context->table->vips[slot];
     const struct link *link = core_link_for(detector->context->core, slot);
     if (link && !vip->settings.no_probe && core_may_probe_held_vip(detector->context->core, slot, daemon_now())) {
-        const struct probe_sources from = choose_sources(detector, link, &vip->address.addr);
+        const struct probe_round round = plan_round(detector, link, &vip->address.addr);
         bool is_repeat = bitset_test(detector->repeats, slot);
         bitset_assign(detector->repeats, slot, !is_repeat);
-        probe_once(detector->probe, link->name, &vip->address.addr, is_repeat ? &from.others : &from.first);
+        conflict_solicit(detector, link->name, &vip->address.addr, is_repeat ? &round.later_sender : &round.first_sender);
     }
 }
 
 void conflict_solicit(struct conflict_detector *detector, const char *dev, const struct addr *target, const struct addr *from)
 {
-    if (detector->probe) {
-        probe_once(detector->probe, dev, target, from);
+    if (detector->probes) {
+        conflict_probes_send(detector->probes, &(struct probe_frame){.dev = dev, .target = target, .sender = from});
     }
 }
 
@@ -297,12 +309,12 @@ static void begin_judgement(struct conflict_detector *detector, int slot, const 
     FOR_ALL(addr, judged->nobodys) {
         *addr = nobodys(detector, vip, link);
         if (addr->family) {
-            probe_once(detector->probe, link->name, addr, &from);
+            conflict_solicit(detector, link->name, addr, &from);
         }
     }
     /* A held VIP may have no running probe whose next answer would bring the verdict. */
     if (netlink_has(detector->context->netlink, &vip->address.addr)) {
-        probe_once(detector->probe, link->name, &vip->address.addr, &from);
+        conflict_solicit(detector, link->name, &vip->address.addr, &from);
     }
 }
 
@@ -512,35 +524,64 @@ void conflict_set_links(struct conflict_detector *detector, const char (*names)[
     }
 }
 
+static int find_port(void *ud, const char *dev)
+{
+    const struct netlink *netlink = ((const struct conflict_detector *)ud)->context->netlink;
+
+    return netlink != NULL ? mirror_find_physical_port(netlink_mirror(netlink), dev) : 0;
+}
+
+static void run_queue(void *ud)
+{
+    arp_queue_run(conflict_get_arp_queue(ud));
+}
+
+static void set_queue_timer(void *ud, uint64_t delay_ms)
+{
+    timer_start(&((struct conflict_detector *)ud)->queue_timer, run_queue, delay_ms);
+}
+
 struct conflict_detector *conflict_new(const struct context *context, const struct conflict_ops *ops, void *ud)
 {
+    static const struct arp_queue_ops QUEUE = {.find_port = find_port, .set_timer = set_queue_timer};
     struct conflict_detector *detector = daemon_alloc(sizeof *detector);
 
     detector->context = context;
     detector->ops = ops;
     detector->ud = ud;
+    detector->queue = arp_queue_new(context->loop, &QUEUE, detector);
+    if (detector->queue == NULL) {
+        daemon_exit_without_memory();
+    }
+    timer_init(&detector->queue_timer, context, detector);
     return detector;
 }
 
 void conflict_free(struct conflict_detector *detector)
 {
+    arp_queue_free(detector->queue);
     free(detector);
 }
 
 int conflict_open(struct conflict_detector *detector)
 {
     static const struct watch_ops WATCH = {.foreign = on_foreign, .sought = on_sought, .router = on_router, .own = is_own, .message = on_message};
-    static const struct probe_ops PROBE = {.wanted = probe_wanted, .is_last_resort = is_last_resort_probe, .over = on_probed};
-    int rv = watch_init(&detector->watch, detector->context->loop, detector->context->workers[WORKER_KERNEL], &WATCH, detector);
-    if (rv != 0) {
-        return rv;
+    static const struct conflict_probes_ops PROBES = {.is_wanted = probe_wanted, .is_last_resort = is_last_resort_probe, .finished = on_probed};
+    int err = arp_queue_open(detector->queue);
+    if (err != 0) {
+        return err;
     }
-    return probe_init(&detector->probe, detector->context->loop, detector->context->arp_budget, &PROBE, detector);
+    detector->probes = conflict_probes_new(detector->queue, &PROBES, detector);
+    if (detector->probes == NULL) {
+        return -ENOMEM;
+    }
+    return watch_init(&detector->watch, detector->context->loop, detector->context->workers[WORKER_KERNEL], &WATCH, detector);
 }
 
 void conflict_close(struct conflict_detector *detector)
 {
     watch_close(detector->watch);
-    probe_close(detector->probe);
+    conflict_probes_free(detector->probes);
+    detector->probes = NULL;
     holder_echo_close(detector->echo);
 }

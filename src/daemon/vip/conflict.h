@@ -3,10 +3,11 @@
 
 /* Detects address conflicts (RFC 5227): probes for a VIP with ARP or ND, and watches what other hosts claim.
  *
- * The module also remembers which hosts have asked for a VIP, so that a new owner can announce it to them. */
+ * The module also remembers which hosts have asked for a VIP, so that a new owner can announce it to them.
+ * It owns the ARP queue, which the other modules share. */
 
 #include "daemon/context.h"
-#include "io/net/announce.h"
+#include "io/net/announcer.h"
 #include "wire/arp_nd.h"
 
 struct conflict_detector;
@@ -28,7 +29,7 @@ void conflict_free(struct conflict_detector *detector);
 /* Opens the packet sockets. Returns 0 or a negative errno. */
 NODISCARD int conflict_open(struct conflict_detector *detector);
 
-/* Closes the packet sockets. */
+/* Stops receiving and probing. */
 void conflict_close(struct conflict_detector *detector);
 
 /*
@@ -37,7 +38,9 @@ void conflict_close(struct conflict_detector *detector);
  */
 bool conflict_table_changed(struct conflict_detector *detector, uint64_t addresses_version);
 
-/* Gives the ARP budget the table's setting and number of VIPs. The core may act on a new table before
+struct arp_queue *conflict_get_arp_queue(const struct conflict_detector *detector);
+
+/* Gives the ARP queue the table's setting and number of VIPs. The core may act on a new table before
  * conflict_table_changed() is called. */
 void conflict_update_arp_limit(const struct conflict_detector *detector);
 
@@ -59,16 +62,13 @@ void conflict_send_echo(struct conflict_detector *detector, uint16_t slot);
 /* Sends one probe for a VIP that this node holds, to find out whether another host has its address, too. */
 void conflict_probe_held_vip(struct conflict_detector *detector, uint16_t slot);
 
-/* Sends one ARP request or neighbour solicitation for `target`. The reply reaches neighbour_seen(). */
+/* Sends one ARP request or neighbour solicitation for `target` now. The reply reaches neighbour_seen(). */
 void conflict_solicit(struct conflict_detector *detector, const char *dev, const struct addr *target,
                       const struct addr *from);
 
-/*
- * Lists the gateways and the hosts that have sent ARP or ND requests for the VIP, one batch for each call.
- * `*at` is a cursor, which is 0 before the first batch and after the last one. Returns the number of hosts
- * in `ret`.
- */
-int conflict_list_clients(const struct conflict_detector *detector, uint16_t vip, uint32_t *at,
-                          struct announce_user ret[ANNOUNCE_USERS_MAX]);
+/* Finds the next of the gateways and of the hosts that have sent ARP or ND requests for the VIP. `*cursor` is
+ * 0 at first. Returns false at the end. */
+bool conflict_find_next_client(const struct conflict_detector *detector, uint16_t vip, uint32_t *cursor,
+                               struct vip_client *ret);
 
 #endif

@@ -192,6 +192,21 @@ const struct mirror_link *mirror_link(const struct mirror *mirror, int ifindex)
     return p < mirror->n_links && mirror->links[p].ifindex == ifindex ? &mirror->links[p] : NULL;
 }
 
+int mirror_find_physical_port(const struct mirror *mirror, const char *name)
+{
+    constexpr int NESTING_MAX = 8; /* This is the kernel's limit. */
+    const struct mirror_link *link = mirror_link_named(mirror, name);
+
+    for (int i = 0; link != NULL && i < NESTING_MAX; i++) {
+        const struct mirror_link *lower = mirror_link(mirror, link->parent);
+        if (lower == NULL || lower->parent == link->ifindex) { /* The ends of a veth pair name each other. */
+            break;
+        }
+        link = lower;
+    }
+    return link != NULL ? link->ifindex : 0;
+}
+
 int mirror_put_link(struct mirror *mirror, const struct mirror_link *link)
 {
     int p = link_position(mirror, link->ifindex);

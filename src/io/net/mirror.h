@@ -92,6 +92,8 @@ bool mirror_has_loopback_address(const struct mirror *mirror, const struct addr 
 const struct mirror_link *mirror_link(const struct mirror *mirror, int ifindex);
 /* By its name, or an alternative one. */
 const struct mirror_link *mirror_link_named(const struct mirror *mirror, const char *name);
+/* Returns the index of the interface below all VLANs and macvlans that the named one is on, or 0 if the name is unknown. */
+int mirror_find_physical_port(const struct mirror *mirror, const char *name);
 /* The name of that interface; "": there is none. */
 const char *mirror_name(const struct mirror *mirror, int ifindex);
 /* Whether it is there for the virtual MAC address of a VIP (netlink_vmac_add()). */

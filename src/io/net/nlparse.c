@@ -193,6 +193,7 @@ bool nlparse_link(const struct nlmsghdr *message, struct parsed_link *ret)
         [IFLA_MASTER] = {.type = NLA_U32},
         [IFLA_OPERSTATE] = {.type = NLA_U8},
         [IFLA_LINKINFO] = {.type = NLA_NESTED},
+        [IFLA_LINK_NETNSID] = {.type = NLA_U32},
         [IFLA_PROP_LIST] = {.type = NLA_NESTED},
     };
     struct nlattr *attrs[LENGTH(POLICY)];
@@ -212,7 +213,10 @@ bool nlparse_link(const struct nlmsghdr *message, struct parsed_link *ret)
         return false;
     }
     link.name = get_string_attribute(attrs[IFLA_IFNAME]);
-    link.parent_ifindex = (int)get_u32_attribute(attrs[IFLA_LINK], 0);
+    /* An index of another network namespace means nothing in this one. */
+    if (attrs[IFLA_LINK_NETNSID] == NULL) {
+        link.parent_ifindex = (int)get_u32_attribute(attrs[IFLA_LINK], 0);
+    }
     link.master_ifindex = (int)get_u32_attribute(attrs[IFLA_MASTER], 0);
     link.operstate = get_u8_attribute(attrs[IFLA_OPERSTATE], 0);
     get_mac_attribute(attrs[IFLA_ADDRESS], link.mac);

@@ -1,4 +1,4 @@
-/* Decides whether probes wait for the ARP budget. See probe_pace.h. */
+/* Decides whether probes wait in the ARP queue. See probe_pace.h. */
 
 #include "ownership/holder/probe_pace.h"
 

@@ -1,7 +1,7 @@
 #ifndef VIPD_OWNERSHIP_HOLDER_PROBE_PACE_H
 #define VIPD_OWNERSHIP_HOLDER_PROBE_PACE_H
 
-/* The probes that precede taking a VIP may wait for the ARP budget (docs/design/addresses.md, "The budget").
+/* The probes that precede taking a VIP may wait in the ARP queue (docs/design/addresses.md, "The queue").
  * The owner and the leader must agree on that, or the leader would fence an owner that waits. */
 
 #include "ownership/core_state.h"

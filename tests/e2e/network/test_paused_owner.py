@@ -31,7 +31,7 @@ def test_a_client_that_the_old_owner_has_misled_is_served(make_cluster):
         a, b = cluster["a"], cluster["b"]
         vips = {cluster.vip4(1): "no", cluster.vip6(2): "no", cluster.vip4(3): "yes", cluster.vip6(4): "yes"}
         addresses = [vip.split("/")[0] for vip in vips]
-        # With this rate, no request to the client waits for the ARP budget and corrects the client later.
+        # With this rate, no request to the client waits in the ARP queue and corrects the client later.
         a.vipctl("settings", "set", "announce.count=1", "announce.refresh=0", "announce.rate=1000", "failback=never")
         for vip, is_stateless in vips.items():
             a.vipctl("vip", "add", vip, "--stateless", is_stateless, "--nodes", "a,b", "--prefer", "a=100", "--wait")

@@ -20,7 +20,6 @@ struct daemon_bed
     struct modules modules;
     struct api_metrics metrics;
     struct drop_counters counters;
-    struct arp_budget arp_budget;
     int exit_status; /* -1 until a module stops the daemon */
     struct table table;
 };
@@ -59,7 +58,6 @@ static inline struct daemon_bed *daemon_bed_new(void)
                                     .self = 1,
                                     .metrics = &bed->metrics,
                                     .counters = &bed->counters,
-                                    .arp_budget = &bed->arp_budget,
                                     .ops = &OPS,
                                     .ud = bed};
     modules_create(&bed->modules, &bed->context, &bed->context, NULL);

@@ -17,20 +17,25 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "io/net/announce.h"
+#include "io/net/announcer.h"
 #include "netns.h"
+#include "table/limits.h"
 #include "wire/arp_nd.h"
 
 #define MAC "02:00:00:00:00:01"
 #define FRAMES_MAX 65536
+#define REPEATS_PER_MS 4
+#define REPEATS_BESIDE_FIRSTS_PER_MS 1
 
 static const uint8_t mac[6] = {0x02, 0, 0, 0, 0, 0x01};
 
 struct fixture
 {
     uv_loop_t loop;
-    struct announce *an;
-    struct arp_budget budget;
+    uv_timer_t timer;
+    struct arp_queue *queue;
+    struct arp_policy *policy;
+    struct announcer *an;
     int home, peer; /* namespaces */
     int capture;    /* on the peer's end, but for test_many */
     struct arp_nd *frames;
@@ -48,7 +53,23 @@ static bool may(void *ud, uint16_t key)
     return fx->gate;
 }
 
-static const struct announce_ops ops = {.may = may};
+static int find_port(void *ud, const char *dev)
+{
+    return 0;
+}
+
+static void run_queue(uv_timer_t *timer)
+{
+    arp_queue_run(fx->queue);
+}
+
+static void set_timer(void *ud, uint64_t delay_ms)
+{
+    assert_int_equal(uv_timer_start(&fx->timer, run_queue, delay_ms, 0), 0);
+}
+
+static const struct arp_queue_ops queue_ops = {.find_port = find_port, .set_timer = set_timer};
+static struct announcer_ops ops;
 
 static void open_capture(int at_netns, const char *dev)
 {
@@ -89,13 +110,20 @@ static int setup(void **state)
     make_cable();
     open_capture(fx->peer, "v1");
     assert_int_equal(uv_loop_init(&fx->loop), 0);
-    assert_int_equal(announce_init(&fx->an, &fx->loop, &fx->budget, &ops, NULL), 0);
+    assert_int_equal(uv_timer_init(&fx->loop, &fx->timer), 0);
+    fx->queue = arp_queue_new(&fx->loop, &queue_ops, NULL);
+    assert_int_equal(arp_queue_open(fx->queue), 0);
+    fx->policy = arp_queue_get_policy(fx->queue);
+    ops = (struct announcer_ops){.may_claim = may};
+    fx->an = announcer_new(fx->queue, &ops, NULL);
     return 0;
 }
 
 static int teardown(void **state)
 {
-    announce_close(fx->an);
+    announcer_free(fx->an);
+    arp_queue_free(fx->queue);
+    uv_close((uv_handle_t *)&fx->timer, NULL);
     uv_run(&fx->loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&fx->loop), 0);
     close(fx->capture);
@@ -159,7 +187,7 @@ static int start(uint16_t key, const char *text, uint16_t count, uint32_t interv
 {
     struct addr addr = address(text);
     struct announce_burst burst = {.count = count, .interval_ms = interval_ms, .refresh_ms = refresh_ms};
-    return announce_start(fx->an, key, "v0", &addr, &burst);
+    return announcer_start(fx->an, key, "v0", &addr, &burst);
 }
 
 static void test_first_is_synchronous(void **state)
@@ -192,10 +220,10 @@ static void test_burst(void **state)
     struct addr v4 = address("10.0.0.50"), v6 = address("2001:db8::50");
     assert_int_equal(captured(&v4), 8);
     assert_int_equal(captured(&v6), 2);
-    struct announce_stats stats = announce_stats(fx->an);
-    assert_int_equal(stats.sent, 6);
-    assert_int_equal(stats.failed + stats.refused, 0);
-    assert_int_equal(stats.active, 2);
+    struct announcer_stats stats = announcer_get_stats(fx->an);
+    assert_int_equal(stats.n_sent, 6);
+    assert_int_equal(stats.n_failed, 0);
+    assert_int_equal(announcer_get_stats(fx->an).n_vips, 2);
 }
 
 /* RFC 4861, 7.2.6: of an IPv6 address at most three, a second apart; the first one as fast as ever. */
@@ -219,8 +247,8 @@ static void test_once(void **state)
     assert_int_equal(start(1, "10.0.0.50", 2, 60000, 0), 0);
     assert_int_equal(start(2, "10.0.0.51", 2, 60000, 0), 0);
     wait_frames(4);
-    announce_once(fx->an, 1);
-    announce_once(fx->an, 7); /* nobody's */
+    announcer_defend(fx->an, 1);
+    announcer_defend(fx->an, 7); /* nobody's */
     assert_int_equal(captured_unaided(&v4, 3), 3);
     assert_int_equal(run_for(&fx->loop, never, NULL, 100), -1);
     assert_int_equal(captured(NULL), 5);
@@ -230,33 +258,32 @@ static void test_refresh_and_stop(void **state)
 {
     assert_int_equal(start(1, "10.0.0.50", 1, 10, 40), 0);
     wait_frames(2 * 4);
-    announce_stop(fx->an, 1);
-    announce_stop(fx->an, 1);
-    announce_stop(fx->an, 2);
-    struct announce_stats before, after;
-    before = announce_stats(fx->an);
+    announcer_stop(fx->an, 1);
+    announcer_stop(fx->an, 1);
+    announcer_stop(fx->an, 2);
+    struct announcer_stats before, after;
+    before = announcer_get_stats(fx->an);
     assert_int_equal(run_for(&fx->loop, never, NULL, 150), -1);
-    after = announce_stats(fx->an);
-    assert_int_equal(after.sent, before.sent);
-    assert_int_equal(captured(NULL), 2 * after.sent);
-    assert_int_equal(after.active, 0);
+    after = announcer_get_stats(fx->an);
+    assert_int_equal(after.n_sent, before.n_sent);
+    assert_int_equal(captured(NULL), 2 * after.n_sent);
+    assert_int_equal(announcer_get_stats(fx->an).n_vips, 0);
 }
 
-/* The last VIP's entry takes the place of the stopped one, and a new VIP then takes the last place. */
 static void test_stop_leaves_the_others_announced(void **state)
 {
     struct addr stopped = address("10.0.0.50"), kept = address("10.0.0.51"), added = address("10.0.0.52");
 
     assert_int_equal(start(1, "10.0.0.50", 3, 10, 0), 0);
     assert_int_equal(start(VIPS_MAX - 1, "10.0.0.51", 3, 10, 0), 0);
-    announce_stop(fx->an, 1);
+    announcer_stop(fx->an, 1);
     assert_int_equal(start(7, "10.0.0.52", 3, 10, 0), 0);
     wait_frames(2 + 6 + 6);
     assert_int_equal(captured(&stopped), 2);
     assert_int_equal(captured(&kept), 6);
     assert_int_equal(captured(&added), 6);
-    assert_true(announce_is_elsewhere(fx->an, VIPS_MAX - 1, "other"));
-    assert_false(announce_is_elsewhere(fx->an, 1, "other"));
+    assert_true(announcer_is_elsewhere(fx->an, VIPS_MAX - 1, "other"));
+    assert_false(announcer_is_elsewhere(fx->an, 1, "other"));
 }
 
 static void test_start_again_replaces(void **state)
@@ -274,7 +301,7 @@ static void test_start_again_replaces(void **state)
 static void test_gate(void **state)
 {
     fx->gate = false;
-    assert_int_equal(start(1, "10.0.0.50", 3, 10, 0), ANNOUNCE_LATER);
+    assert_int_equal(start(1, "10.0.0.50", 3, 10, 0), 0);
     int asked = 5;
     assert_true(run_for(&fx->loop, asked_at_least, &asked, NETNS_DEADLINE_MS) >= 0);
     assert_int_equal(captured(NULL), 0);
@@ -282,9 +309,8 @@ static void test_gate(void **state)
     wait_frames(6);
     assert_int_equal(run_for(&fx->loop, never, NULL, 60), -1);
     assert_int_equal(captured(NULL), 6);
-    struct announce_stats stats = announce_stats(fx->an);
-    assert_int_equal(stats.sent, 3);
-    assert_true(stats.refused >= 5);
+    struct announcer_stats stats = announcer_get_stats(fx->an);
+    assert_int_equal(stats.n_sent, 3);
 }
 
 static bool neighbour_is_ours(const void *text)
@@ -324,19 +350,19 @@ static void test_arguments(void **state)
 {
     struct addr addr = address("10.0.0.50"), none = {0};
     struct announce_burst burst = {.count = 1, .interval_ms = 10}, empty = {.interval_ms = 10}, fast = {.count = 1};
-    assert_int_equal(announce_start(fx->an, VIPS_MAX, "v0", &addr, &burst), -EINVAL);
-    assert_int_equal(announce_start(fx->an, 1, "", &addr, &burst), -EINVAL);
-    assert_int_equal(announce_start(fx->an, 1, "a-name-of-16-chr", &addr, &burst), -EINVAL);
-    assert_int_equal(announce_start(fx->an, 1, "v0", &none, &burst), -EINVAL);
-    assert_int_equal(announce_start(fx->an, 1, "v0", &addr, &empty), -EINVAL);
-    assert_int_equal(announce_start(fx->an, 1, "v0", &addr, &fast), -EINVAL);
-    announce_stop(fx->an, UINT16_MAX);
-    assert_int_equal(announce_start(fx->an, 1, "nowhere", &addr, &burst), ANNOUNCE_LATER);
-    assert_int_equal(announce_start(fx->an, VIPS_MAX - 1, "lo", &addr, &burst), 0); /* nobody to tell */
-    struct announce_stats stats = announce_stats(fx->an);
-    assert_int_equal(stats.failed, 1);
-    assert_int_equal(stats.sent, 0);
-    assert_int_equal(stats.active, 2);
+    assert_int_equal(announcer_start(fx->an, VIPS_MAX, "v0", &addr, &burst), -EINVAL);
+    assert_int_equal(announcer_start(fx->an, 1, "", &addr, &burst), -EINVAL);
+    assert_int_equal(announcer_start(fx->an, 1, "a-name-of-16-chr", &addr, &burst), -EINVAL);
+    assert_int_equal(announcer_start(fx->an, 1, "v0", &none, &burst), -EINVAL);
+    assert_int_equal(announcer_start(fx->an, 1, "v0", &addr, &empty), -EINVAL);
+    assert_int_equal(announcer_start(fx->an, 1, "v0", &addr, &fast), -EINVAL);
+    announcer_stop(fx->an, UINT16_MAX);
+    assert_int_equal(announcer_start(fx->an, 1, "nowhere", &addr, &burst), 0);
+    assert_int_equal(announcer_start(fx->an, VIPS_MAX - 1, "lo", &addr, &burst), 0); /* nobody to tell */
+    struct announcer_stats stats = announcer_get_stats(fx->an);
+    assert_int_equal(stats.n_failed, 1);
+    assert_int_equal(stats.n_sent, 0);
+    assert_int_equal(announcer_get_stats(fx->an).n_vips, 2);
 }
 
 /* The cable is pulled, and a new one is plugged in, with other addresses, under the old name. */
@@ -345,10 +371,10 @@ static void test_again(void **state)
     assert_int_equal(start(1, "10.0.0.50", 1, 10, 0), 0);
     assert_int_equal(captured_unaided(NULL, 2), 2);
     sh("ip link set v0 down");
-    assert_int_equal(start(2, "10.0.0.51", 2, 10, 0), ANNOUNCE_LATER);
+    assert_int_equal(start(2, "10.0.0.51", 2, 10, 0), 0);
     sh("ip link set v0 up");
     wait_up("v0");
-    announce_again(fx->an, "v0");
+    announcer_restart_link(fx->an, "v0");
     wait_frames(2 + 2 + 4);
     close(fx->capture);
     sh("ip link del v0");
@@ -357,10 +383,10 @@ static void test_again(void **state)
     sh("ip link set v0 down && ip link set v0 address 02:00:00:00:00:07 && ip link set v0 up");
     wait_up("v0");
     fx->frames_n = 0;
-    announce_again(fx->an, "elsewhere");
+    announcer_restart_link(fx->an, "elsewhere");
     assert_int_equal(run_for(&fx->loop, never, NULL, 60), -1);
     assert_int_equal(captured(NULL), 0);
-    announce_again(fx->an, "v0");
+    announcer_restart_link(fx->an, "v0");
     wait_frames(2 + 4);
     for (int i = 0; i < fx->frames_n; i++) {
         assert_int_equal(fx->frames[i].mac[5], 7);
@@ -379,7 +405,7 @@ static void test_many(void **state)
     for (int i = 0; i < MANY; i++) {
         addr.bytes[2] = (uint8_t)(i >> 8);
         addr.bytes[3] = (uint8_t)i;
-        assert_int_equal(announce_start(fx->an, (uint16_t)i, "v0", &addr, &burst), 0);
+        assert_int_equal(announcer_start(fx->an, (uint16_t)i, "v0", &addr, &burst), 0);
     }
     uint64_t t1 = uv_hrtime();
     assert_int_equal(captured(NULL), MANY + WITH_REPLY);
@@ -388,7 +414,7 @@ static void test_many(void **state)
     print_message("%d VIPs: first announcements %.1f ms, the second round after %.1f ms\n", MANY,
                   (double)(t1 - t0) / 1e6, (double)(t2 - t1) / 1e6);
     /* the repeats are paced: never more in a time than this */
-    assert_true((t2 - t1) / 1000000 >= MANY / ANNOUNCE_REPEATS_PER_MS - (MANY / 10) / ANNOUNCE_REPEATS_PER_MS);
+    assert_true((t2 - t1) / 1000000 >= MANY / REPEATS_PER_MS - (MANY / 10) / REPEATS_PER_MS);
     bool *seen = calloc(MANY, sizeof(*seen));
     assert_non_null(seen);
     for (int i = 0; i < fx->frames_n; i++) {
@@ -399,11 +425,11 @@ static void test_many(void **state)
     }
     free(seen);
     for (int i = MANY - 1; i >= 0; i -= 2) {
-        announce_stop(fx->an, (uint16_t)i);
+        announcer_stop(fx->an, (uint16_t)i);
     }
-    struct announce_stats stats = announce_stats(fx->an);
-    assert_int_equal(stats.active, MANY / 2);
-    assert_int_equal(stats.sent, 2 * MANY);
+    struct announcer_stats stats = announcer_get_stats(fx->an);
+    assert_int_equal(announcer_get_stats(fx->an).n_vips, MANY / 2);
+    assert_int_equal(stats.n_sent, 2 * MANY);
 }
 
 /* A switch may drop ARP beyond a number of frames a second: each VIP is announced once before any is repeated. */
@@ -412,12 +438,12 @@ static void test_limit(void **state)
     enum { MANY = 40, PER_S = 100 };
     struct addr addr = address("10.7.0.0");
     struct announce_burst burst = {.count = 3, .interval_ms = 10};
-    fx->budget.rate = PER_S;
+    fx->policy->rate = PER_S;
     uint64_t begin = uv_hrtime();
     uv_update_time(&fx->loop);
     for (int i = 0; i < MANY; i++) {
         addr.bytes[3] = (uint8_t)i;
-        assert_int_equal(announce_start(fx->an, (uint16_t)i, "v0", &addr, &burst), i == 0 ? 0 : ANNOUNCE_LATER);
+        assert_int_equal(announcer_start(fx->an, (uint16_t)i, "v0", &addr, &burst), 0);
     }
     wait_frames(2 * MANY);
     assert_true((uv_hrtime() - begin) / 1000000 >= (2 * MANY - 2) * 1000 / PER_S);
@@ -432,87 +458,80 @@ static void test_a_waiting_announcement_asks_the_gate_at_its_turn(void **state)
 {
     int asked = 2;
 
-    fx->budget.rate = 100;
+    fx->policy->rate = 100;
     assert_int_equal(start(1, "10.0.0.50", 1, 60000, 0), 0);
-    assert_int_equal(start(2, "10.0.0.51", 1, 60000, 0), ANNOUNCE_LATER);
+    assert_int_equal(start(2, "10.0.0.51", 1, 60000, 0), 0);
     fx->gate = false;
     assert_true(run_for(&fx->loop, asked_at_least, &asked, NETNS_DEADLINE_MS) >= 0);
-    assert_int_equal(announce_stats(fx->an).refused, 1);
     assert_int_equal(captured_unaided(NULL, 1), 1);
 }
 
-static int list_one_user(void *ud, uint16_t key, uint32_t *at, struct announce_user ret[ANNOUNCE_USERS_MAX])
+static bool list_one_user(void *ud, uint16_t key, uint32_t *at, struct vip_client *ret)
 {
     if (fx->n_sent_before_users == 0) {
-        fx->n_sent_before_users = announce_stats(fx->an).sent;
+        fx->n_sent_before_users = announcer_get_stats(fx->an).n_sent;
     }
-    ret[0] = (struct announce_user){.addr = address("10.0.0.9")};
-    return 1;
+    *ret = (struct vip_client){.addr = address("10.0.0.9")};
+    return (*at)++ == 0;
 }
 
 /* The switch may have dropped a first announcement, and the requests to all users would delay its repeat for long. */
 static void test_many_vips_under_a_limit_are_repeated_before_their_users_are_asked(void **state)
 {
     enum { MANY = 101, PER_S = 100 };
-    const struct announce_ops with_users = {.may = may, .users = list_one_user};
+    ops.find_next_client = list_one_user;
     struct addr addr = address("10.7.0.0");
     struct announce_burst burst = {.count = 3, .interval_ms = 10};
-    fx->budget.rate = PER_S;
+    fx->policy->rate = PER_S;
 
-    announce_close(fx->an);
-    assert_int_equal(announce_init(&fx->an, &fx->loop, &fx->budget, &with_users, NULL), 0);
     for (int i = 0; i < MANY; i++) {
         addr.bytes[3] = (uint8_t)i;
-        assert_true(announce_start(fx->an, (uint16_t)i, "v0", &addr, &burst) >= 0);
+        assert_true(announcer_start(fx->an, (uint16_t)i, "v0", &addr, &burst) >= 0);
     }
     /* The first VIP was alone at its first announcement, so its user is asked early. */
-    announce_stop(fx->an, 0);
+    announcer_stop(fx->an, 0);
     addr.bytes[3] = 0;
-    assert_int_equal(announce_start(fx->an, 0, "v0", &addr, &burst), ANNOUNCE_LATER);
+    assert_int_equal(announcer_start(fx->an, 0, "v0", &addr, &burst), 0);
     while (fx->n_sent_before_users == 0) {
         uv_run(&fx->loop, UV_RUN_ONCE);
     }
     assert_in_range(fx->n_sent_before_users, 2 * MANY - 3, 2 * MANY + 1);
 }
 
-static int list_endless_users(void *ud, uint16_t key, uint32_t *at, struct announce_user ret[ANNOUNCE_USERS_MAX])
+static bool list_endless_users(void *ud, uint16_t key, uint32_t *at, struct vip_client *ret)
 {
-    ret[0] = (struct announce_user){.addr = address("10.0.0.9")};
-    ++*at;
-    return 1;
+    *ret = (struct vip_client){.addr = address("10.0.0.9")};
+    return true;
 }
 
 static bool is_announced_thrice(const void *arg)
 {
-    return announce_stats(fx->an).sent >= 3;
+    return announcer_get_stats(fx->an).n_sent >= 3;
 }
 
 static void test_many_users_under_a_limit_do_not_hold_up_the_burst(void **state)
 {
-    const struct announce_ops with_users = {.may = may, .users = list_endless_users};
-
-    announce_close(fx->an);
-    assert_int_equal(announce_init(&fx->an, &fx->loop, &fx->budget, &with_users, NULL), 0);
-    fx->budget.rate = 100;
+    ops.find_next_client = list_endless_users;
+    fx->policy->rate = 100;
     assert_int_equal(start(1, "10.0.0.50", 3, 30, 0), 0);
     assert_true(run_for(&fx->loop, is_announced_thrice, NULL, NETNS_DEADLINE_MS) >= 0);
 }
 
-/* Only the VIPs whose burst exceeds the budget get a follow-up, and these go at the budget's rate. */
+/* Only the VIPs whose burst exceeds a switch's limit get a follow-up, and these go at a rate that it passes. */
 static void test_follow_ups(void **state)
 {
-    enum { WITHIN = ARP_BUDGET_BURST / 2, BEYOND = 6, BURST_FRAMES = 2 * (WITHIN + BEYOND) };
+    enum { WITHIN = 5, BEYOND = 6, BURST_FRAMES = 2 * (WITHIN + BEYOND) };
     struct addr addr = address("10.7.0.0");
     struct announce_burst burst = {.count = 1, .interval_ms = 10, .refresh_ms = 3600000};
     uint64_t begin_ms = uv_now(&fx->loop);
     for (int i = 0; i < WITHIN + BEYOND; i++) {
         addr.bytes[3] = (uint8_t)i;
-        assert_int_equal(announce_start(fx->an, (uint16_t)i, "v0", &addr, &burst), 0);
+        assert_int_equal(announcer_start(fx->an, (uint16_t)i, "v0", &addr, &burst), 0);
     }
     assert_int_equal(captured_unaided(NULL, BURST_FRAMES), BURST_FRAMES);
-    announce_stop(fx->an, WITHIN);
+    announcer_stop(fx->an, WITHIN);
     wait_frames(BURST_FRAMES + BEYOND - 1);
-    assert_true(uv_now(&fx->loop) - begin_ms >= (BEYOND - 2) * 1000 / arp_budget_get_rate(WITHIN + BEYOND));
+    assert_true(uv_now(&fx->loop) - begin_ms >= (BEYOND - 2) * 1000 / 12);
     for (int i = 0; i < WITHIN + BEYOND; i++) {
         addr.bytes[3] = (uint8_t)i;
         assert_int_equal(captured(&addr) > 2, i > WITHIN);
@@ -528,14 +547,14 @@ static void test_turns(void **state)
     for (int i = 0; i < MANY; i++) {
         addr.bytes[2] = (uint8_t)(i >> 8);
         addr.bytes[3] = (uint8_t)i;
-        assert_int_equal(announce_start(fx->an, (uint16_t)i, "v0", &addr, &burst), 0);
+        assert_int_equal(announcer_start(fx->an, (uint16_t)i, "v0", &addr, &burst), 0);
     }
-    announce_again(fx->an, "v0");
-    struct announce_stats stats;
-    for (uint64_t before = MANY; before < 2 * MANY; before = stats.sent) {
+    announcer_restart_link(fx->an, "v0");
+    struct announcer_stats stats;
+    for (uint64_t before = MANY; before < 2 * MANY; before = stats.n_sent) {
         (void)uv_run(&fx->loop, UV_RUN_NOWAIT);
-        stats = announce_stats(fx->an);
-        assert_true(stats.sent <= before + MANY / 4);
+        stats = announcer_get_stats(fx->an);
+        assert_true(stats.n_sent <= before + MANY / 4);
     }
 }
 
@@ -543,8 +562,8 @@ enum { WAITING = 3000 };
 
 static uint64_t repeats(uint64_t firsts)
 {
-    struct announce_stats stats = announce_stats(fx->an);
-    return stats.sent - firsts;
+    struct announcer_stats stats = announcer_get_stats(fx->an);
+    return stats.n_sent - firsts;
 }
 
 /* For a while one VIP after the other comes, while many wait for their repeat. False: the test itself was held up. ret_ms: by the loop's clock,
@@ -558,7 +577,7 @@ static bool come_one_by_one(uint64_t *firsts, uint64_t *ret_repeats, uint64_t *r
         addr.bytes[2] = (uint8_t)(i >> 8);
         addr.bytes[3] = (uint8_t)i;
         uv_update_time(&fx->loop); /* so many may take longer than one counts as the latest */
-        assert_int_equal(announce_start(fx->an, (uint16_t)i, "v0", &addr, &burst), 0);
+        assert_int_equal(announcer_start(fx->an, (uint16_t)i, "v0", &addr, &burst), 0);
         ++*firsts;
     }
     uint64_t before = repeats(*firsts), begin = uv_now(&fx->loop), last = uv_hrtime();
@@ -566,7 +585,7 @@ static bool come_one_by_one(uint64_t *firsts, uint64_t *ret_repeats, uint64_t *r
         assert_int_equal(run_for(&fx->loop, never, NULL, 10), -1);
         addr.bytes[1] = 9;
         addr.bytes[3] = (uint8_t)i;
-        assert_int_equal(announce_start(fx->an, (uint16_t)(WAITING + i), "v0", &addr, &burst), 0);
+        assert_int_equal(announcer_start(fx->an, (uint16_t)(WAITING + i), "v0", &addr, &burst), 0);
         ++*firsts;
         uint64_t now = uv_hrtime();
         steady = steady && now - last < 60 * 1000000ull;
@@ -592,7 +611,7 @@ static void test_repeats_give_way(void **state)
     }
     print_message("%d repeats in %d ms beside first announcements\n", (int)sent, (int)ms);
     assert_true(sent > 0);
-    assert_true(sent <= (ms + 20) * ANNOUNCE_REPEATS_BESIDE_FIRSTS_PER_MS);
+    assert_true(sent <= (ms + 20) * REPEATS_BESIDE_FIRSTS_PER_MS);
     assert_true(run_for(&fx->loop, all_repeated, &firsts, NETNS_DEADLINE_MS) >= 0);
 }
 
