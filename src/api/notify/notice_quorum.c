@@ -1,6 +1,5 @@
 /* Composes the message of a node that has no quorum, and finds the VIPs that it must name. */
 
-#include <stdio.h>
 #include <string.h>
 
 #include "api/notify/notice_parts.h"
@@ -86,18 +85,8 @@ struct notice *notice_compose_quorum_message(const struct api_view *view, const 
     notice->over = message->is_over;
     notice->has_warned = message->has_warned;
     TEXT_PRINT(notice->incident, "%.40s-%.40s-quorum-%ju", cluster, receiver->name, view->daemon->id);
-    TEXT_PRINT(notice->id, "%.110s-%jd-%d%s", notice->incident, message->since_ms, message->is_over,
-               message->severity == SEVERITY_WARNING ? "-warning" : "");
-    if (message->n_updates > 0) {
-        size_t len = strlen(notice->id);
-
-        snprintf(notice->id + len, sizeof notice->id - len, "-%u", message->n_updates);
-    }
-    if (message->n_recoveries > 0) {
-        size_t len = strlen(notice->id);
-
-        snprintf(notice->id + len, sizeof notice->id - len, "-again-%u", message->n_recoveries);
-    }
+    TEXT_PRINT(notice->id, "%.110s-%jd-%d-%u", notice->incident, message->since_ms, message->is_over,
+               message->number);
     buffer_print(&notice->text, "What happened\n  %s  node %s lost its quorum\n\nNow\n",
                  CLOCK_TEXT(message->since_ms, "%T"), node);
     if (message->has_left) {

@@ -10,6 +10,29 @@
 
 #define LISTED_OWNERS_MAX 20 /* If more VIPs than this are held, a notification omits their owners. */
 
+/* Heartbeats go only to voters, so any other node that has a quorum goes by its table. */
+static bool knows_only_table(const struct api_view *view)
+{
+    int self = table_node_by_id(view->table, view->daemon->id);
+
+    return api_has_quorum(view) && !core_is_leader(view->core) &&
+           (self == SLOT_NONE || !has_bit(view->table->voters, self));
+}
+
+static enum vip_state get_vip_state(const struct api_view *view, int slot)
+{
+    const struct vip *vip = &view->table->vips[slot];
+
+    if (!knows_only_table(view)) {
+        return notice_get_vip_state(view, slot);
+    }
+    if (!vip->settings.enabled) {
+        return VIP_DISABLED;
+    }
+    return vip->owner != SLOT_NONE && view->table->nodes[vip->owner].status == NODE_ADMITTED ? VIP_HELD
+                                                                                             : VIP_UNHELD;
+}
+
 void notice_count_vips_by_state(struct notice *notice)
 {
     const struct api_view *view = notice->view;
@@ -19,7 +42,7 @@ void notice_count_vips_by_state(struct notice *notice)
         if (!notice_filter_matches_vip(view->table, notice->receiver, slot)) {
             continue;
         }
-        counts[notice_get_vip_state(view, slot)]++;
+        counts[get_vip_state(view, slot)]++;
     }
     notice->held = counts[VIP_HELD];
     notice->moving = counts[VIP_MOVING] + counts[VIP_ATTACHING];
@@ -32,7 +55,6 @@ static void write_vip_owners(const struct notice *notice, struct buffer *text)
 {
     const struct table *table = notice->view->table;
     bool is_first = true;
-    char why[API_EXPLANATION_SIZE];
 
     if (notice->held == 0 || notice->held > LISTED_OWNERS_MAX) {
         return;
@@ -41,7 +63,7 @@ static void write_vip_owners(const struct notice *notice, struct buffer *text)
         const struct vip *vip = &table->vips[slot];
 
         if (notice_filter_matches_vip(table, notice->receiver, slot) &&
-            api_get_vip_state(notice->view, slot, why) == VIP_HELD) {
+            get_vip_state(notice->view, slot) == VIP_HELD) {
             buffer_print(text, "%s%s on %s", is_first ? "  Current owners: " : ", ", vip->name,
                          api_get_node_name(table, vip->owner));
             is_first = false;
@@ -72,15 +94,36 @@ static void write_problem(const struct listed_finding *problem, struct buffer *t
     }
 }
 
+/* Writes the receiver's open alerts in place of a list of problems. An alert may be one that `status` does
+ * not list, or the leader may not have confirmed its end yet. */
+static void write_open_alerts(const struct notice *notice, struct buffer *text)
+{
+    const struct table *table = notice->view->table;
+    int slot = table_receiver_by_name(table, notice->receiver->name);
+    bool has_any = false;
+
+    FOR_FIRST(alert, table->alerts.items, table->alerts.n) {
+        if (slot != SLOT_NONE && alert->ended_ms == 0 && has_bit(alert->receivers, slot)) {
+            buffer_print(text, "  ! not resolved yet: %s\n", alert->summary);
+            has_any = true;
+        }
+    }
+    if (!has_any) {
+        buffer_append(text, "  No alert is open\n");
+    }
+}
+
 void notice_write_problems(const struct notice *notice, struct buffer *text)
 {
-    struct value_arena arena;
+    AUTO_ARENA(arena, CONTROL_REQUEST_ARENA_MAX);
     const struct api_call call = API_INTERNAL_CALL(notice->view, &arena);
+    const struct listed_finding *problem = nullptr;
 
-    value_arena_init(&arena, CONTROL_REQUEST_ARENA_MAX);
-    const struct listed_finding *problem = api_list_problems(&call, notice->receiver);
-    if (problem == NULL) {
-        buffer_append(text, "  No problems\n");
+    if (!knows_only_table(notice->view)) {
+        problem = api_list_problems(&call, notice->receiver);
+    }
+    if (problem == nullptr) {
+        write_open_alerts(notice, text);
     }
     bool has_vip_filter = notice->receiver->vips[0] != '\0' || notice->receiver->groups[0] != '\0' ||
                           notice->receiver->nodes[0] != '\0';
@@ -96,7 +139,6 @@ void notice_write_problems(const struct notice *notice, struct buffer *text)
             write_problem(problem, text);
         }
     }
-    value_arena_close(&arena);
 }
 
 void notice_write_cluster_state(struct notice *notice, struct buffer *text)

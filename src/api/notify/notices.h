@@ -105,8 +105,7 @@ struct quorum_message
     int64_t since_ms;             /* the Unix time at which the node lost its quorum */
     enum severity severity;       /* for a resolution, that of the last message */
     const uint64_t *doubted_vips; /* for an announcement, the result of notice_find_vips_in_doubt() */
-    uint32_t n_updates;           /* the earlier critical messages about this loss */
-    uint32_t n_recoveries;        /* the earlier resolutions during this loss */
+    uint32_t number;              /* distinguishes the messages about this loss */
     bool is_over;
     bool lacks_quorum; /* A resolution then says only that the VIPs are served. */
     bool has_warned;   /* A critical message has followed a warning. */

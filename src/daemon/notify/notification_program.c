@@ -2,25 +2,17 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/buffer.h"
 #include "daemon/programs/hooks.h"
-#include "io/process/program.h"
 
-#define NOTIFY_PROGRAM "vipd-notify"
 #define ALERTMANAGER_PORT ":9093"
 #define ALERTMANAGER_PATH "/api/v2/alerts"
 #define ADDRESSES_TRACKED_MAX 64
 #define N_VARIABLES 5
 #define VARIABLE_SIZE (NOTICE_TITLE_SIZE + 32)
-
-void notification_program_find(char ret_path[PATH_MAX])
-{
-    program_find_helper(NOTIFY_PROGRAM, ret_path);
-}
 
 static bool is_address_pending(uint64_t pending_addresses, int position)
 {
@@ -91,47 +83,32 @@ static bool ends_with(const char *string, const char *suffix)
     return len > suffix_len && streq(string + len - suffix_len, suffix);
 }
 
-bool notification_program_is_for_alertmanager(const struct receiver *receiver)
+/* Returns what the URL of an Alertmanager lacks of the path of its API, or nullptr for any other URL. */
+static const char *complete_alertmanager_url(const char *url)
 {
-    const char *url = receiver->target;
-
-    if (receiver->way != RECEIVER_WEBHOOK) {
-        return false;
+    if (ends_with(url, ALERTMANAGER_PORT)) {
+        return ALERTMANAGER_PATH;
     }
-    return ends_with(url, ALERTMANAGER_PORT) || ends_with(url, ALERTMANAGER_PORT "/") ||
-           ends_with(url, ALERTMANAGER_PATH);
+    if (ends_with(url, ALERTMANAGER_PORT "/")) {
+        return &ALERTMANAGER_PATH[1];
+    }
+    return ends_with(url, ALERTMANAGER_PATH) ? "" : nullptr;
 }
 
-static void write_webhook_headers(const struct config_notify *config, const struct notice *notice,
-                                  struct buffer *input)
+bool notification_program_is_for_alertmanager(const struct receiver *receiver)
 {
-    const char *url = notice->receiver->target;
-    const char *missing_path = "";
+    return receiver->way == RECEIVER_WEBHOOK && complete_alertmanager_url(receiver->target) != nullptr;
+}
 
-    /* If the URL ends with Alertmanager's usual port, the path of its alerts API is appended. */
-    if (ends_with(url, ALERTMANAGER_PORT)) {
-        missing_path = ALERTMANAGER_PATH;
-    } else if (ends_with(url, ALERTMANAGER_PORT "/")) {
-        missing_path = &ALERTMANAGER_PATH[1];
-    }
+static void write_webhook_headers(const struct config_notify *config, const char *url, struct buffer *input)
+{
+    const char *path = complete_alertmanager_url(url);
+
     write_common_headers(config, input);
     if (config->proxy[0] != '\0') {
         buffer_print(input, "proxy %s\n", config->proxy);
     }
-    buffer_print(input, "url %s%s\n\n", url, missing_path);
-}
-
-void notification_program_write_body(const struct notification_job *job, struct buffer *out)
-{
-    const struct notice *notice = job->notice;
-
-    if (job->body != NULL) {
-        buffer_append(out, job->body);
-    } else if (notice->receiver->way == RECEIVER_MAIL) {
-        notice_write_mail(notice, out);
-    } else {
-        notice_write_json(notice, notification_program_is_for_alertmanager(notice->receiver), out);
-    }
+    buffer_print(input, "url %s%s\n\n", url, path != nullptr ? path : "");
 }
 
 /* ---------------------------------------------------------------- Starting the notification program */
@@ -160,7 +137,7 @@ static int start_program_with_input(const struct context *context, const struct 
         write_mail_headers(&context->config->notify, job, input);
         break;
     case RECEIVER_WEBHOOK:
-        write_webhook_headers(&context->config->notify, notice, input);
+        write_webhook_headers(&context->config->notify, notice->receiver->target, input);
         break;
     case RECEIVER_EXEC:
         if (!hooks_make_path(context->config, notice->receiver->target, user_program)) {
@@ -170,7 +147,11 @@ static int start_program_with_input(const struct context *context, const struct 
         spec.program.trusted = true;
         break;
     }
-    notification_program_write_body(job, input);
+    if (notice->receiver->way == RECEIVER_MAIL) {
+        notice_write_mail(notice, input);
+    } else {
+        notice_write_json(notice, notification_program_is_for_alertmanager(notice->receiver), input);
+    }
     spec.input = input->bytes;
     spec.input_len = input->used;
     return child_start(ret, context->launcher, &spec, ops, ud);
@@ -188,23 +169,4 @@ int notification_program_start(const struct context *context, const struct notif
     explicit_bzero(input.bytes, input.used); /* The URL of a webhook is a secret. */
     free(input.bytes);
     return err;
-}
-
-static void on_only_attempt_ended(void *ud, const struct child_result *result)
-{
-    if (!result->passed) {
-        log_write(LOG_NOTIFY_LOST, "tries=1 why=\"%s\"", result->why);
-    }
-}
-
-void notification_program_send_once(const struct context *context, const struct notification_job *job)
-{
-    static const struct child_ops OPS = {.ended = on_only_attempt_ended};
-    struct child *child = NULL;
-
-    int err = notification_program_start(context, job, &OPS, NULL, &child);
-    if (err != 0) {
-        log_write(LOG_NOTIFY_LOST, "notification=%s tries=1 why=\"%s\"", job->notice->receiver->name,
-                  strerror(-err));
-    }
 }

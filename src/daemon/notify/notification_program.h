@@ -3,8 +3,6 @@
 
 /* Starts the program that delivers one notification: vipd-notify for mail and webhooks, or the user's own. */
 
-#include <limits.h>
-
 #include "api/notify/notices.h"
 #include "daemon/context.h"
 
@@ -15,31 +13,20 @@
 #define NOTIFY_EXIT_PARTIAL 3     /* Only some of the mail addresses have got the message. */
 #define NOTIFY_EXIT_UNREACHABLE 4 /* No connection to the server was made. */
 
-/* Finds vipd-notify in the directory of the daemon's executable, as after a build, or in ../libexec/vipd. */
-void notification_program_find(char ret_path[PATH_MAX]);
-
 /* Returns whether the receiver is a webhook whose URL is that of an Alertmanager. */
 bool notification_program_is_for_alertmanager(const struct receiver *receiver);
 
 struct notification_job
 {
     const struct notice *notice;
-    const char *body; /* the message as the leader has encoded it, or NULL to encode `notice` */
     const char *notify_path;
-    uint64_t
-        pending_addresses; /* the positions of the mail addresses that still need the message; 0 means all */
+    uint64_t pending_addresses; /* the mail addresses that still need the message; 0 means all */
 };
-
-/* Appends the encoded message to `out`. */
-void notification_program_write_body(const struct notification_job *job, struct buffer *out);
 
 /* Starts the program. Returns 0, -EINVAL if the receiver does not name a program in hooks-dir, or another
  * negative errno. */
 NODISCARD int notification_program_start(const struct context *context, const struct notification_job *job,
                                          const struct child_ops *ops, void *ud, struct child **ret);
-
-/* Starts the program for a message that gets only this attempt, and logs its failure. */
-void notification_program_send_once(const struct context *context, const struct notification_job *job);
 
 /* Parses the output of vipd-notify after NOTIFY_EXIT_PARTIAL, for a job that had `pending_addresses`. Returns
  * the addresses that are still pending, and advances `*output` to the error message. */

@@ -1,13 +1,7 @@
 #ifndef VIPD_DAEMON_NOTIFY_NOTIFICATIONS_H
 #define VIPD_DAEMON_NOTIFY_NOTIFICATIONS_H
 
-/* Delivers notifications, on the leader (docs/design/notifications.md).
- *
- * Alerts and events are gathered until the cluster has settled. One COMMAND_DELIVERY then records which
- * events a message covers, a program sends it, and a second command records the success. A failed delivery is
- * repeated with backoff, and finally given up. A deposed leader reports its results to the new one. If the
- * leader dies, the new one sends the same message with the same id. So each event is delivered at least once.
- */
+/* Sends the cluster's alerts and events to the receivers of notifications (docs/design/notifications.md). */
 
 #include "api/notify/notices.h"
 #include "daemon/cluster/members.h"
@@ -23,7 +17,7 @@ struct notifications *notifications_new(const struct context *context, struct ra
                                         struct view_source *view, struct member_survey *survey);
 void notifications_free(struct notifications *notifications);
 
-/* Kills the running programs, which would delay a restart beyond the lease. The next leader repeats their
+/* Kills the running programs, which would delay a restart beyond the lease. Another node repeats their
  * messages. */
 void notifications_close(struct notifications *notifications);
 
@@ -34,7 +28,7 @@ void notifications_resolve_before_leaving(struct notifications *notifications);
 /* Starts the deliveries that are due, and proposes the commands about them. */
 void notifications_poll(struct notifications *notifications);
 
-/* Handles the request "notify.report", by which nodes report deliveries and relay messages. */
+/* Handles the request "notify.report", by which nodes claim messages. */
 void notifications_receive_report(struct notifications *notifications, uint64_t from,
                                   const struct control_request *request);
 

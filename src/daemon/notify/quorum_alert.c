@@ -1,141 +1,96 @@
+/* Watches this node's quorum, and keeps the receivers' alerts in step with it. See quorum_alert.h. */
+
 #include "daemon/notify/quorum_alert.h"
 
-#include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "api/notify/notices.h"
-#include "base/backoff.h"
-#include "base/periods.h"
-#include "daemon/cluster/forward.h"
-#include "daemon/notify/notification_program.h"
 #include "daemon/notify/quorum_decision.h"
 
-#define POLL_INTERVAL_MS 250u
-#define ALERT_DELAY_MS 10000u /* An election or an arbiter's takeover is over by then. */
-#define SURVEY_DELAY_MS 4000u /* The replies of earlier surveys have expired when the alert is due. */
-/* A quorum that is shorter leaves its leader no time to page, so the next loss continues the earlier one. */
-#define BRIEF_QUORUM_MS 8000u
-#define SURVEY_MS 3000u /* Even a continued loss lasts this long before its message, for a new survey. */
-#define TURN_MS 4000u   /* how long a node waits for the report of another sender */
-#define REPORT_INTERVAL_MS 1000u
-#define UPDATE_INTERVAL_MS 10000u /* VIPs that fail in this time after a page share one update. */
-#define REPORT_ARENA_BYTES 8192
-#define RETRY_FIRST_MS 5000u
-#define RETRY_MAX_MS 600000u
-/* A member that has connected again may restore the quorum within this time. */
-#define RETURN_WAIT_MS 3000u
-#define PAUSE_MS 1000u            /* A poll that is this late shows that the daemon has not been running. */
-#define RETURN_INTERVAL_MS 15000u /* A member that comes and goes cannot delay the message for good. */
+constexpr uint32_t POLL_INTERVAL_MS = 250;
+#define ALERT_DELAY_MS 10000u                  /* An election or an arbiter's takeover is over by then. */
+constexpr uint32_t SURVEY_DELAY_MS = 4000;     /* Earlier surveys have expired when the alert is due. */
+constexpr uint32_t SETTLE_MS = 3000;           /* After a change, the quorum or the survey needs this time. */
+constexpr uint32_t PAUSE_MS = 1250;            /* The daemon has stood still if polls are this far apart. */
+constexpr uint32_t RETURN_INTERVAL_MS = 15000; /* A member that comes and goes cannot delay the alert. */
 
-/* The value has the set of receivers that were warned in its low bits, and above them those that were paged.
- */
+/* The value's low bits are the receivers that were warned, and the next ones those that were paged. */
 #define STORE_KEY "quorum-alerts"
 
-/* What one receiver has been sent. */
-struct alert_delivery
+struct receiver_alert
 {
-    uint64_t created_index; /* identifies the receiver in this slot */
-    char name[NAME_SIZE];
-    /* These messages may have arrived, and have not been resolved. */
-    bool has_warned;
-    bool has_paged;
-    enum severity delivered;       /* that of the last message about this loss, or SEVERITY_INFO */
-    uint32_t n_doubted;            /* the value of `doubted.n_ever` at the last critical message */
-    uint32_t n_doubted_in_message; /* the same for `message` */
-    uint32_t n_recoveries;         /* the resolutions that were sent without a quorum */
-    uint32_t n_pages;              /* the critical messages about this loss */
-    struct quorum_message message; /* the one that `child` is delivering */
-    struct child *child;
-    uint32_t n_failures;
-    uint64_t next_attempt_ms;
-    uint64_t next_report_ms;
-};
-
-/* The last report that another node has alerted a receiver. */
-struct alert_report
-{
-    uint64_t created_index;
-    uint64_t expires_ms;
+    uint64_t created; /* identifies the receiver in this slot; 0 after a restart */
+    struct quorum_messages open;
+    enum quorum_action action; /* that of the message in the queue */
+    uint32_t n_messages;
 };
 
 struct quorum_alert
 {
     const struct context *context;
-    const struct members *members;
     struct storage *storage;
     struct view_source *view;
     struct member_survey *survey;
-    const char *notify_path;
-    uint64_t next_poll_ms;
-    uint64_t lost_ms; /* since when this node has had neither a quorum nor a leader, or 0 */
+    struct send_queue *queue;
+    uint64_t polled_ms;
+    uint64_t last_lost_ms;  /* the last poll at which this node had neither a quorum nor a leader */
+    uint64_t lost_total_ms; /* the length of that loss, and of those that only a brief quorum has ended */
     int64_t lost_wall_ms;
-    struct period last_loss; /* the previous one, by the clock of `lost_ms` */
-    uint32_t n_connected;    /* members */
-    uint64_t returned_ms;    /* when a return or a pause last postponed the message, or 0 */
-    bool has_lacked_link;    /* The interface with this node's address was down at the last poll. */
-    uint16_t paged;          /* for quorum_alert_take_paged_receivers() */
-    uint64_t quorum_ms;      /* since when this node has had a quorum, or 0 */
-    bool has_loaded;         /* The store has been read. */
-    uint64_t stored;         /* the value of STORE_KEY */
-    struct doubted_vips doubted;
-    struct alert_delivery deliveries[RECEIVERS_MAX];
-    struct alert_report reports[RECEIVERS_MAX];
+    uint64_t settled_ms;  /* No loss is confirmed before this time. */
+    uint32_t n_paths;     /* counts the connected members, and the cluster's link if it is up */
+    uint64_t returned_ms; /* when a new path last postponed the alert */
+    uint64_t stored;      /* the value of STORE_KEY */
+    struct quorum_loss loss;
+    struct receiver_alert receivers[RECEIVERS_MAX];
 };
 
-struct quorum_alert *quorum_alert_new(const struct context *context, const struct quorum_alert_deps *deps,
-                                      const char *notify_path)
+struct quorum_alert *quorum_alert_new(const struct context *context, struct storage *storage,
+                                      struct view_source *view, struct member_survey *survey,
+                                      struct send_queue *queue)
 {
     struct quorum_alert *alert = daemon_alloc(sizeof *alert);
 
-    alert->context = context;
-    alert->members = deps->members;
-    alert->storage = deps->storage;
-    alert->view = deps->view;
-    alert->survey = deps->survey;
-    alert->notify_path = notify_path;
+    *alert = (struct quorum_alert){
+        .context = context, .storage = storage, .view = view, .survey = survey, .queue = queue};
     return alert;
-}
-
-void quorum_alert_free(struct quorum_alert *alert)
-{
-    free(alert);
-}
-
-void quorum_alert_close(struct quorum_alert *alert)
-{
-    FOR_ALL(delivery, alert->deliveries) {
-        child_abandon(delivery->child);
-        delivery->child = NULL;
-    }
-}
-
-static bool awaits_resolution(const struct alert_delivery *delivery)
-{
-    return delivery->has_warned || delivery->has_paged;
 }
 
 /* Reads which receivers an earlier run of the daemon has left without a resolution. */
 static void load_open_alerts(struct quorum_alert *alert)
 {
-    alert->has_loaded = true;
+    if (alert->polled_ms != 0) {
+        return; /* The first poll has read them. */
+    }
     alert->lost_wall_ms = alert->context->started_ms;
     if (store_get_u64(storage_store(alert->storage), STORE_KEY, &alert->stored) != 0) {
         return; /* The node has never sent such a message. */
     }
     for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
-        alert->deliveries[slot].has_warned = has_bit(alert->stored, slot);
-        alert->deliveries[slot].has_paged = has_bit(alert->stored, RECEIVERS_MAX + slot);
+        alert->receivers[slot].open.has_warned = has_bit(alert->stored, slot);
+        alert->receivers[slot].open.has_paged = has_bit(alert->stored, RECEIVERS_MAX + slot);
     }
 }
 
+static void note_arrival(struct receiver_alert *state, const struct queued_message *message)
+{
+    if (state->action == QUORUM_SEND_RESOLUTION && message->is_delivered) {
+        state->open = (struct quorum_messages){};
+    } else if (send_queue_may_have_arrived(message)) {
+        state->open.has_warned |= state->action == QUORUM_SEND_WARNING;
+        state->open.has_paged |= state->action == QUORUM_SEND_PAGE;
+    }
+}
+
+/* An attempt that is running counts too, because the daemon may end before it knows the result. */
 static void store_open_alerts(struct quorum_alert *alert)
 {
     uint64_t value = 0;
 
     for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
-        value |= (uint64_t)alert->deliveries[slot].has_warned << slot;
-        value |= (uint64_t)alert->deliveries[slot].has_paged << (RECEIVERS_MAX + slot);
+        struct receiver_alert state = alert->receivers[slot];
+
+        note_arrival(&state, send_queue_get(alert->queue, slot, SOURCE_QUORUM));
+        value |= (uint64_t)state.open.has_warned << slot;
+        value |= (uint64_t)state.open.has_paged << (RECEIVERS_MAX + slot);
     }
     /* After an error, the next poll tries again. */
     if (value != alert->stored && store_set_u64(storage_store(alert->storage), STORE_KEY, value) == 0) {
@@ -143,156 +98,119 @@ static void store_open_alerts(struct quorum_alert *alert)
     }
 }
 
-static void note_possible_arrival(struct alert_delivery *delivery)
+static struct api_view make_view(const struct quorum_alert *alert)
 {
-    delivery->has_warned |= delivery->message.severity == SEVERITY_WARNING;
-    delivery->has_paged |= delivery->message.severity == SEVERITY_CRITICAL;
-}
-
-/* A node that is cut off cannot deliver its message either. It must not page when its network returns. */
-static void abandon_announcements(struct quorum_alert *alert)
-{
-    FOR_ALL(delivery, alert->deliveries) {
-        if (delivery->child != NULL && !delivery->message.is_over) {
-            child_abandon(delivery->child);
-            delivery->child = NULL;
-            note_possible_arrival(delivery);
-        }
-    }
-}
-
-static void record_failure(struct alert_delivery *delivery, const char *why)
-{
-    const struct backoff backoff = {.first_ms = RETRY_FIRST_MS, .max_delay_ms = RETRY_MAX_MS};
-
-    delivery->n_failures++;
-    delivery->next_attempt_ms = daemon_now_ms() + backoff_delay_ms(backoff, delivery->n_failures);
-    log_write(LOG_NOTIFY_FAILED, "notification=%s tries=%u why=\"%s\"", delivery->name, delivery->n_failures,
-              why);
-}
-
-static void on_program_ended(void *ud, const struct child_result *result)
-{
-    struct alert_delivery *delivery = ud;
-
-    delivery->child = NULL;
-    if (!result->passed) {
-        record_failure(delivery, result->why);
-        return;
-    }
-    if (delivery->message.is_over) {
-        delivery->has_warned = false;
-        delivery->has_paged = false;
-        delivery->delivered = SEVERITY_INFO;
-        delivery->n_pages = 0;
-        delivery->n_recoveries = delivery->message.lacks_quorum ? delivery->n_recoveries + 1 : 0;
-    } else {
-        note_possible_arrival(delivery);
-        delivery->delivered = delivery->message.severity;
-        delivery->n_doubted = delivery->n_doubted_in_message;
-        if (delivery->delivered == SEVERITY_CRITICAL) {
-            delivery->n_pages++;
-            delivery->next_attempt_ms = daemon_now_ms() + UPDATE_INTERVAL_MS;
-        }
-    }
-    delivery->n_failures = 0;
-    log_write(LOG_NOTIFY, "notification=%s", delivery->name);
-}
-
-static void send_message(struct quorum_alert *alert, int slot, enum severity severity, bool is_over)
-{
-    static const struct child_ops OPS = {.ended = on_program_ended};
-    struct alert_delivery *delivery = &alert->deliveries[slot];
     struct api_view view = view_make(alert->view, true);
 
     view_use_stored_state(alert->view, &view);
-    if (view.table->receivers[slot].created != delivery->created_index) {
-        return; /* The view does not show the stored state. */
-    }
-    delivery->message = (struct quorum_message){.since_ms = alert->lost_wall_ms,
-                                                .severity = severity,
-                                                .doubted_vips = alert->doubted.current,
-                                                .n_updates = is_over ? 0 : delivery->n_pages,
-                                                .n_recoveries = delivery->n_recoveries,
-                                                .is_over = is_over,
-                                                .lacks_quorum = alert->lost_ms != 0,
-                                                .has_warned = delivery->has_warned && delivery->has_paged};
-    delivery->n_doubted_in_message = alert->doubted.n_ever;
-    AUTO_FREE struct notice *notice =
-        notice_compose_quorum_message(&view, &view.table->receivers[slot], &delivery->message);
-    if (notice == NULL) {
-        record_failure(delivery, strerror(ENOMEM));
-        return;
-    }
-    const struct notification_job job = {.notice = notice, .notify_path = alert->notify_path};
-    int err = notification_program_start(alert->context, &job, &OPS, delivery, &delivery->child);
-    if (err != 0) {
-        record_failure(delivery, strerror(-err));
-    }
+    return view;
 }
 
-static bool is_possible_sender(const struct quorum_alert *alert, uint64_t id)
-{
-    const struct peers *peers = members_peers(alert->members);
+/* ---------------------------------------------------------------- The loss */
 
-    return id != alert->context->self && peers_is_connected(peers, id);
+static bool is_cluster_link_up(const struct context *context)
+{
+    const char *dev = context_find_interface_with_address(context, &context->config->listen.addr);
+
+    return dev[0] == '\0' || netlink_is_up(context->netlink, dev);
 }
 
-/* Connected nodes take turns in the order of their ids, until one reports that it has alerted the receiver.
- * The first one may have an outdated log without that receiver, or may not reach it. */
-static bool is_sender(const struct quorum_alert *alert, const struct table *table, int receiver)
+/* Returns whether no interface with an address has a carrier. A message would then wait for the cable. */
+static bool is_host_unplugged(const struct context *context)
 {
-    const struct alert_report *report = &alert->reports[receiver];
-    uint64_t due_ms = alert->lost_ms + ALERT_DELAY_MS;
+    const struct mirror *mirror = netlink_mirror(context->netlink);
 
-    if (report->created_index == table->receivers[receiver].created) {
-        due_ms = MAX(due_ms, report->expires_ms);
-    }
-    FOR_EACH_NODE(slot, node, table) {
-        if (node->id < alert->context->self && is_possible_sender(alert, node->id)) {
-            due_ms += TURN_MS;
+    FOR_ADDRESSES(address, mirror) {
+        const struct mirror_link *link = mirror_link(mirror, address->ifindex);
+
+        if (address->global_scope && !address->marked && link != nullptr && link->up) {
+            return false;
         }
     }
-    return daemon_now_ms() >= due_ms;
+    return !is_cluster_link_up(context);
 }
 
-static void report_delivery(struct quorum_alert *alert, const struct table *table, int receiver)
+/* A member or a link that has returned may be about to restore the quorum. */
+static void await_new_paths(struct quorum_alert *alert, uint64_t now_ms)
 {
-    struct alert_delivery *delivery = &alert->deliveries[receiver];
-    bool is_first_attempt = delivery->child != NULL && delivery->n_failures == 0;
+    uint32_t n_paths = (uint32_t)__builtin_popcountll(send_queue_find_connected_nodes(alert->queue)) +
+                       is_cluster_link_up(alert->context);
 
-    if ((!awaits_resolution(delivery) && !is_first_attempt) || daemon_now_ms() < delivery->next_report_ms) {
-        return;
+    if (n_paths > alert->n_paths && now_ms >= alert->returned_ms + RETURN_INTERVAL_MS) {
+        alert->returned_ms = now_ms;
+        alert->settled_ms = now_ms + SETTLE_MS;
     }
-    delivery->next_report_ms = daemon_now_ms() + REPORT_INTERVAL_MS;
+    alert->n_paths = n_paths;
+}
 
-    AUTO_ARENA(arena, REPORT_ARENA_BYTES);
-    const struct value *args =
-        value_row(&arena, "alerted_slot %ju, alerted_index %ju", (uint64_t)receiver, delivery->created_index);
-    FOR_EACH_NODE(slot, node, table) {
-        if (is_possible_sender(alert, node->id)) {
-            /* A lost report is repeated. */
-            (void)forward_notify_node(alert->members, node->id, "notify.report", args, &arena);
+static void measure_loss(struct quorum_alert *alert, uint64_t now_ms)
+{
+    bool is_page_open = alert->stored >> RECEIVERS_MAX != 0;
+
+    if (alert->polled_ms != 0 && alert->last_lost_ms == alert->polled_ms) {
+        alert->lost_total_ms += now_ms - alert->polled_ms;
+    } else {
+        alert->n_paths = UINT32_MAX;
+        if (now_ms >= alert->last_lost_ms + BRIEF_QUORUM_MS) {
+            alert->lost_total_ms = 0;
+        }
+        if (!is_page_open) { /* An open page covers the next loss too. */
+            alert->loss = (struct quorum_loss){};
+            alert->lost_wall_ms = daemon_wall_ms();
         }
     }
+    alert->last_lost_ms = now_ms;
+    alert->loss.quorum_ms = 0;
+    if (is_host_unplugged(alert->context)) {
+        alert->lost_total_ms = 0; /* The node learns nothing of the VIPs now, so it asks for them again. */
+    }
+    if (alert->lost_total_ms >= ALERT_DELAY_MS) {
+        await_new_paths(alert, now_ms);
+    }
 }
 
-bool quorum_alert_receive_report(struct quorum_alert *alert, const struct value *args)
+static void confirm_loss(struct quorum_alert *alert, uint64_t now_ms)
 {
-    uint64_t receiver = value_get_uint(args, "alerted_slot", RECEIVERS_MAX);
-
-    if (receiver >= RECEIVERS_MAX) {
-        return false;
-    }
-    if (daemon_now_ms() >= alert->reports[receiver].expires_ms) {
-        alert->paged |= (uint16_t)(1u << receiver);
-    }
-    alert->reports[receiver] = (struct alert_report){
-        .created_index = value_get_uint(args, "alerted_index", 0),
-        .expires_ms = daemon_now_ms() + TURN_MS,
+    const struct answered_owners answered = {
+        .of_exclusive = member_survey_find_members(alert->survey, MEMBER_EXCLUSIVE_VIPS_ANSWER),
+        .of_stateless = member_survey_find_members(alert->survey, MEMBER_STATELESS_VIPS_ANSWER),
     };
-    return true;
+    const struct api_view view = make_view(alert);
+    uint64_t vips[VIPS_MAX / 64];
+
+    if (view.table != view_get_stored_table(alert->view)) {
+        alert->loss.is_confirmed = false; /* The node has just started, and expects a leader. */
+        return;
+    }
+    (void)notice_find_vips_in_doubt(&view, &answered, vips); /* The set shows whether there are any. */
+    quorum_loss_confirm(&alert->loss, vips, now_ms);
 }
+
+static void watch_quorum(struct quorum_alert *alert, uint64_t now_ms)
+{
+    bool has_quorum = core_has_quorum(alert->context->core, daemon_now());
+    bool is_lost =
+        !has_quorum && core_leader(alert->context->core) == 0; /* A leader reports for its nodes. */
+
+    if (!is_lost || now_ms >= alert->polled_ms + PAUSE_MS) {
+        alert->settled_ms = now_ms + SETTLE_MS;
+    }
+    if (is_lost) {
+        measure_loss(alert, now_ms);
+    } else if (has_quorum && alert->loss.quorum_ms == 0) {
+        alert->loss.quorum_ms = now_ms;
+    }
+    bool wants_survey = is_lost && alert->lost_total_ms >= SURVEY_DELAY_MS &&
+                        table_has_receivers(view_get_stored_table(alert->view));
+    member_survey_want_vips(alert->survey, wants_survey);
+    if (wants_survey && alert->lost_total_ms >= ALERT_DELAY_MS && now_ms >= alert->settled_ms) {
+        confirm_loss(alert, now_ms);
+    } else {
+        alert->loss.is_confirmed = false;
+    }
+}
+
+/* ---------------------------------------------------------------- The messages */
 
 static bool selects_any_vip(const struct table *table, const struct receiver *receiver)
 {
@@ -304,305 +222,96 @@ static bool selects_any_vip(const struct table *table, const struct receiver *re
     return false;
 }
 
-/* Returns the state for the receiver in `slot`, or NULL if no message can be sent to it now. */
-static struct alert_delivery *find_idle_delivery(struct quorum_alert *alert, const struct table *table,
-                                                 int slot)
+static void send_message(const struct quorum_alert *alert, int slot, bool has_left)
+{
+    const struct api_view view = make_view(alert);
+    const struct receiver_alert *state = &alert->receivers[slot];
+    bool is_over = state->action == QUORUM_SEND_RESOLUTION;
+    bool is_critical = is_over ? state->open.has_paged : state->action == QUORUM_SEND_PAGE;
+    const struct quorum_message message = {.since_ms = alert->lost_wall_ms,
+                                           .severity = is_critical ? SEVERITY_CRITICAL : SEVERITY_WARNING,
+                                           .doubted_vips = alert->loss.doubted,
+                                           .number = state->n_messages,
+                                           .is_over = is_over,
+                                           .lacks_quorum = alert->loss.quorum_ms == 0,
+                                           .has_warned = state->open.has_warned && state->open.has_paged,
+                                           .has_left = has_left};
+
+    if (view.table->receivers[slot].name[0] != '\0') {
+        AUTO_FREE struct notice *notice =
+            notice_compose_quorum_message(&view, &view.table->receivers[slot], &message);
+        send_queue_attempt(send_queue_get(alert->queue, slot, SOURCE_QUORUM), notice);
+    }
+}
+
+static void poll_receiver(struct quorum_alert *alert, const struct table *table, int slot, uint64_t now_ms)
 {
     const struct receiver *receiver = &table->receivers[slot];
-    struct alert_delivery *delivery = &alert->deliveries[slot];
+    struct receiver_alert *state = &alert->receivers[slot];
+    struct queued_message *message = send_queue_get(alert->queue, slot, SOURCE_QUORUM);
 
-    if (delivery->child != NULL) {
-        return NULL;
+    if (alert->loss.is_confirmed || alert->loss.quorum_ms != 0) { /* Otherwise the table may be incomplete. */
+        if (receiver->name[0] == '\0' || (state->created != 0 && state->created != receiver->created)) {
+            *state = (struct receiver_alert){};
+        }
+        state->created = receiver->created;
     }
-    bool is_replaced = delivery->created_index != 0 && delivery->created_index != receiver->created;
-    if (is_replaced || receiver->name[0] == '\0') {
-        *delivery = (struct alert_delivery){0};
+    if (message->is_delivered) {
+        note_arrival(state, message);
     }
-    delivery->created_index = receiver->created;
-    TEXT_COPY(delivery->name, receiver->name);
-    return receiver->name[0] != '\0' ? delivery : NULL;
+    enum quorum_action action = quorum_decide(&alert->loss, state->open, receiver->severity, now_ms);
+    bool is_alert = action == QUORUM_SEND_WARNING || action == QUORUM_SEND_PAGE;
+    if (is_alert && (receiver->name[0] == '\0' || !selects_any_vip(table, receiver))) {
+        action = QUORUM_SEND_NOTHING;
+    }
+    if (action == QUORUM_SEND_NOTHING && message->is_delivered && message->is_shared) {
+        return;
+    }
+    /* The numbers of pages follow those of the actions. A page for more VIPs is another message. */
+    uint64_t number =
+        action == QUORUM_SEND_PAGE ? (uint64_t)QUORUM_SEND_RESOLUTION + alert->loss.n_reported : action;
+    if (number != message->number) {
+        note_arrival(state, message);
+        send_queue_put(message, number, is_alert);
+        state->action = action;
+        state->n_messages++;
+    }
+    if (send_queue_is_due(message)) {
+        send_message(alert, slot, false);
+    }
 }
 
-static uint16_t find_paged_receivers(const struct quorum_alert *alert)
+void quorum_alert_poll(struct quorum_alert *alert, uint64_t now_ms)
 {
-    uint16_t receivers = 0;
+    if (alert->context->netlink == nullptr || now_ms < alert->polled_ms + POLL_INTERVAL_MS) {
+        return;
+    }
+    load_open_alerts(alert);
+    view_poll_leader(alert->view);
+    watch_quorum(alert, now_ms);
+    alert->polled_ms = now_ms;
 
+    const struct table *table =
+        alert->loss.is_confirmed ? view_get_stored_table(alert->view) : alert->context->table;
     for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
-        if (alert->deliveries[slot].has_paged) {
-            receivers |= (uint16_t)(1u << slot);
-        }
+        poll_receiver(alert, table, slot, now_ms);
     }
-    return receivers;
-}
-
-uint16_t quorum_alert_take_paged_receivers(struct quorum_alert *alert)
-{
-    uint16_t paged = alert->paged;
-
-    alert->paged = 0;
-    return paged;
-}
-
-/* A page lasts until the leader has had the time to page for the VIPs that are still down. */
-static void send_next_resolution(struct quorum_alert *alert, uint64_t now_ms)
-{
-    if (alert->quorum_ms == 0) {
-        alert->quorum_ms = now_ms;
-        alert->paged |= find_paged_receivers(alert);
-    }
-    for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
-        struct alert_delivery *delivery = find_idle_delivery(alert, alert->context->table, slot);
-
-        if (delivery == NULL) {
-            continue;
-        }
-        if (delivery->has_paged && now_ms < alert->quorum_ms + BRIEF_QUORUM_MS) {
-            report_delivery(alert, alert->context->table, slot);
-            continue;
-        }
-        if (!delivery->message.is_over || !awaits_resolution(delivery)) {
-            /* The failures of an announcement delay neither its resolution nor the next announcement. */
-            delivery->n_failures = 0;
-            delivery->next_attempt_ms = 0;
-        }
-        if (awaits_resolution(delivery) && daemon_now_ms() >= delivery->next_attempt_ms) {
-            send_message(alert, slot, delivery->has_paged ? SEVERITY_CRITICAL : SEVERITY_WARNING, true);
-            return;
-        }
-    }
-}
-
-static void update_doubted_vips(struct quorum_alert *alert, uint64_t now_ms)
-{
-    const struct answered_owners answered = {
-        .of_exclusive = member_survey_find_members(alert->survey, MEMBER_EXCLUSIVE_VIPS_ANSWER),
-        .of_stateless = member_survey_find_members(alert->survey, MEMBER_STATELESS_VIPS_ANSWER),
-    };
-    struct api_view view = view_make(alert->view, true);
-    uint64_t vips[VIPS_MAX / 64];
-
-    view_use_stored_state(alert->view, &view);
-    (void)notice_find_vips_in_doubt(&view, &answered, vips);
-    doubted_vips_update(&alert->doubted, vips, now_ms);
-}
-
-static enum quorum_action decide_message(const struct quorum_alert *alert, const struct table *table,
-                                         int slot, uint64_t now_ms)
-{
-    const struct alert_delivery *delivery = &alert->deliveries[slot];
-    const struct quorum_receiver receiver = {
-        .min_severity = table->receivers[slot].severity,
-        .has_paged = delivery->has_paged,
-        .delivered = delivery->delivered,
-        .n_doubted = delivery->n_doubted,
-    };
-
-    return quorum_decide(&alert->doubted, &receiver, now_ms);
-}
-
-static void send_next_announcement(struct quorum_alert *alert, const struct table *table, uint64_t now_ms)
-{
-    bool has_updated_doubts = false;
-
-    for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
-        const struct alert_delivery *delivery = find_idle_delivery(alert, table, slot);
-
-        if (delivery == NULL || now_ms < delivery->next_attempt_ms) {
-            continue;
-        }
-        if (!is_sender(alert, table, slot) || !selects_any_vip(table, &table->receivers[slot])) {
-            continue;
-        }
-        if (!has_updated_doubts) {
-            update_doubted_vips(alert, now_ms);
-            has_updated_doubts = true;
-        }
-        enum quorum_action action = decide_message(alert, table, slot, now_ms);
-        if (action != QUORUM_SEND_NOTHING) {
-            send_message(alert, slot, action == QUORUM_SEND_WARNING ? SEVERITY_WARNING : SEVERITY_CRITICAL,
-                         action == QUORUM_SEND_RESOLUTION);
-            return;
-        }
-    }
-}
-
-static bool is_cluster_link_up(const struct context *context)
-{
-    const char *dev = context_find_interface_with_address(context, &context->config->listen.addr);
-
-    return dev[0] == '\0' || netlink_is_up(context->netlink, dev);
-}
-
-static uint32_t count_connected_members(const struct quorum_alert *alert, const struct table *table)
-{
-    uint32_t n_connected = 0;
-
-    FOR_EACH_NODE(slot, node, table) {
-        if (is_possible_sender(alert, node->id)) {
-            n_connected++;
-        }
-    }
-    return n_connected;
-}
-
-/* Returns whether a member has just connected again, or the link to the members is up again, so that the
- * quorum may be about to return. */
-static bool awaits_returning_member(struct quorum_alert *alert, const struct table *table, uint64_t now_ms)
-{
-    uint32_t n_connected = count_connected_members(alert, table);
-    bool may_wait = alert->returned_ms == 0 || now_ms >= alert->returned_ms + RETURN_INTERVAL_MS;
-    bool has_link = is_cluster_link_up(alert->context);
-    bool has_link_returned = has_link && alert->has_lacked_link;
-
-    alert->has_lacked_link = !has_link;
-    if ((n_connected > alert->n_connected || has_link_returned) && may_wait) {
-        alert->returned_ms = now_ms;
-        abandon_announcements(alert);
-    }
-    alert->n_connected = n_connected;
-    return alert->returned_ms != 0 && now_ms < alert->returned_ms + RETURN_WAIT_MS;
-}
-
-static void announce_loss(struct quorum_alert *alert, uint64_t now_ms)
-{
-    const struct table *table = view_get_stored_table(alert->view);
-
-    if (!awaits_returning_member(alert, table, now_ms)) {
-        send_next_announcement(alert, table, now_ms);
-    }
-    for (int receiver = 0; receiver < RECEIVERS_MAX; receiver++) {
-        report_delivery(alert, table, receiver);
-    }
+    store_open_alerts(alert);
 }
 
 void quorum_alert_resolve_before_leaving(struct quorum_alert *alert)
 {
-    if (!alert->has_loaded) {
-        load_open_alerts(alert);
-    }
-    abandon_announcements(alert);
-    store_open_alerts(alert);
-    if (alert->stored == 0) {
-        return;
-    }
-    struct api_view view = view_make(alert->view, true);
-    view_use_stored_state(alert->view, &view);
+    load_open_alerts(alert);
     for (int slot = 0; slot < RECEIVERS_MAX; slot++) {
-        struct alert_delivery *delivery = &alert->deliveries[slot];
-        const struct quorum_message message = {.since_ms = alert->lost_wall_ms,
-                                               .severity =
-                                                   delivery->has_paged ? SEVERITY_CRITICAL : SEVERITY_WARNING,
-                                               .is_over = true,
-                                               .has_warned = delivery->has_warned && delivery->has_paged,
-                                               .has_left = true};
+        struct receiver_alert *state = &alert->receivers[slot];
+        struct queued_message *message = send_queue_get(alert->queue, slot, SOURCE_QUORUM);
 
-        if (!awaits_resolution(delivery) || view.table->receivers[slot].name[0] == '\0') {
-            continue;
-        }
-        AUTO_FREE struct notice *notice =
-            notice_compose_quorum_message(&view, &view.table->receivers[slot], &message);
-        if (notice != NULL) {
-            notification_program_send_once(
-                alert->context,
-                &(struct notification_job){.notice = notice, .notify_path = alert->notify_path});
-        }
-        delivery->has_warned = false;
-        delivery->has_paged = false;
-    }
-    store_open_alerts(alert);
-}
-
-static void end_loss(struct quorum_alert *alert, uint64_t now_ms)
-{
-    if (alert->lost_ms != 0) {
-        alert->last_loss = (struct period){(int64_t)alert->lost_ms, (int64_t)now_ms};
-    }
-    alert->lost_ms = 0;
-}
-
-/* Returns how much of the previous loss counts towards the delay of the next message. */
-static uint64_t get_carried_ms(const struct quorum_alert *alert, uint64_t now_ms)
-{
-    if (now_ms >= (uint64_t)alert->last_loss.until_ms + BRIEF_QUORUM_MS) {
-        return 0;
-    }
-    return MIN((uint64_t)(alert->last_loss.until_ms - alert->last_loss.from_ms), ALERT_DELAY_MS - SURVEY_MS);
-}
-
-static void begin_loss(struct quorum_alert *alert, uint64_t now_ms)
-{
-    alert->lost_ms = now_ms - get_carried_ms(alert, now_ms);
-    alert->quorum_ms = 0;
-    alert->n_connected = UINT32_MAX;
-    alert->has_lacked_link = false;
-
-    /* An open page about the previous loss covers this one. */
-    bool is_page_open = find_paged_receivers(alert) != 0;
-    doubted_vips_begin_loss(&alert->doubted, is_page_open);
-    if (!is_page_open) {
-        alert->lost_wall_ms = daemon_wall_ms();
-    }
-}
-
-/* Returns whether no interface with an address has a carrier. A message would then wait for the cable. */
-static bool is_host_unplugged(const struct context *context)
-{
-    const struct mirror *mirror = netlink_mirror(context->netlink);
-
-    if (is_cluster_link_up(context)) {
-        return false;
-    }
-    FOR_ADDRESSES(address, mirror) {
-        const struct mirror_link *link = mirror_link(mirror, address->ifindex);
-
-        if (address->global_scope && !address->marked && link != NULL && link->up) {
-            return false;
+        note_arrival(state, message);
+        send_queue_put(message, 0, false);
+        state->action = QUORUM_SEND_RESOLUTION;
+        if (state->open.has_warned || state->open.has_paged) {
+            send_message(alert, slot, true);
         }
     }
-    return true;
-}
-
-void quorum_alert_poll(struct quorum_alert *alert)
-{
-    const struct context *context = alert->context;
-    uint64_t now_ms = daemon_now_ms();
-
-    if (context->core == NULL || context->netlink == NULL) {
-        return; /* A node that has not joined yet has no quorum to lose. */
-    }
-    if (context->phase == PHASE_SHUTTING_DOWN || context_is_stopping(context)) {
-        member_survey_want_vips(alert->survey, false);
-        return;
-    }
-    if (now_ms < alert->next_poll_ms) {
-        return;
-    }
-    if (alert->next_poll_ms != 0 && now_ms >= alert->next_poll_ms + PAUSE_MS) {
-        /* The daemon has yet to take its VIPs again, and to ask for the others. */
-        alert->returned_ms = now_ms;
-    }
-    alert->next_poll_ms = now_ms + POLL_INTERVAL_MS;
-    if (!alert->has_loaded) {
-        load_open_alerts(alert);
-    }
-    view_poll_leader(alert->view);
-    if (core_has_quorum(context->core, daemon_now())) {
-        end_loss(alert, now_ms);
-        abandon_announcements(alert);
-        send_next_resolution(alert, now_ms);
-    } else if (core_leader(context->core) != 0) {
-        end_loss(alert, now_ms); /* The leader reports what is wrong with this node. */
-    } else if (alert->lost_ms == 0) {
-        begin_loss(alert, now_ms);
-    } else if (is_host_unplugged(context)) {
-        /* The node learns nothing of the VIPs now, so it asks for them again before it sends anything. */
-        alert->lost_ms = now_ms;
-        abandon_announcements(alert);
-    } else if (now_ms >= alert->lost_ms + ALERT_DELAY_MS) {
-        announce_loss(alert, now_ms);
-    }
-    bool is_survey_due = alert->lost_ms != 0 && now_ms >= alert->lost_ms + SURVEY_DELAY_MS;
-    member_survey_want_vips(alert->survey,
-                            is_survey_due && table_has_receivers(view_get_stored_table(alert->view)));
     store_open_alerts(alert);
 }

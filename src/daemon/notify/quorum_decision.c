@@ -1,63 +1,48 @@
-/* Decides which message a node without a quorum sends. See quorum_decision.h. */
+/* Decides which message a node sends about its quorum. See quorum_decision.h. */
 
 #include "daemon/notify/quorum_decision.h"
 
-#include <assert.h>
-#include <string.h>
+constexpr uint32_t RECOVERY_MS = 5000;         /* A page ends when no VIP has been in doubt this long. */
+constexpr uint32_t UPDATE_INTERVAL_MS = 10000; /* VIPs that fail in this time after a page share an update. */
 
-#define RECOVERY_MS 5000u /* A page is resolved without a quorum when no VIP has been in doubt this long. */
-
-void doubted_vips_begin_loss(struct doubted_vips *doubted, bool is_page_open)
-{
-    doubted->served_ms = 0;
-    doubted->has_updates = false;
-    if (!is_page_open) {
-        memset(doubted->ever, 0, sizeof doubted->ever);
-        doubted->n_ever = 0;
-    }
-}
-
-void doubted_vips_update(struct doubted_vips *doubted, const uint64_t vips[VIPS_MAX / 64], uint64_t now_ms)
+void quorum_loss_confirm(struct quorum_loss *loss, const uint64_t vips[VIPS_MAX / 64], uint64_t now_ms)
 {
     bool has_any = false;
 
-    for (size_t i = 0; i < LENGTH(doubted->current); i++) {
-        doubted->current[i] = vips[i];
-        doubted->n_ever += (uint32_t)__builtin_popcountll(vips[i] & ~doubted->ever[i]);
-        doubted->ever[i] |= vips[i];
+    for (size_t i = 0; i < LENGTH(loss->doubted); i++) {
+        loss->doubted[i] = vips[i];
+        loss->n_ever_doubted += (uint32_t)__builtin_popcountll(vips[i] & ~loss->ever_doubted[i]);
+        loss->ever_doubted[i] |= vips[i];
         has_any |= vips[i] != 0;
     }
-    doubted->has_updates = true;
+    if (loss->n_reported < loss->n_ever_doubted &&
+        (loss->n_reported == 0 || now_ms >= loss->reported_ms + UPDATE_INTERVAL_MS)) {
+        loss->n_reported = loss->n_ever_doubted;
+        loss->reported_ms = now_ms;
+    }
     if (has_any) {
-        doubted->served_ms = 0;
-    } else if (doubted->served_ms == 0) {
-        doubted->served_ms = now_ms;
+        loss->served_ms = 0;
+    } else if (loss->served_ms == 0 || !loss->is_confirmed) {
+        loss->served_ms = now_ms;
     }
+    loss->is_confirmed = true;
 }
 
-/* The next outage could not page while the page for this one is open. */
-static bool is_page_outdated(const struct doubted_vips *doubted, const struct quorum_receiver *receiver,
-                             uint64_t now_ms)
+enum quorum_action quorum_decide(const struct quorum_loss *loss, struct quorum_messages open,
+                                 enum severity min_severity, uint64_t now_ms)
 {
-    if (!receiver->has_paged) {
-        return false;
+    if (loss->quorum_ms != 0) {
+        bool has_ended = open.has_paged ? now_ms >= loss->quorum_ms + BRIEF_QUORUM_MS : open.has_warned;
+        return has_ended ? QUORUM_SEND_RESOLUTION : QUORUM_SEND_NOTHING;
     }
-    return doubted->served_ms != 0 && now_ms >= doubted->served_ms + RECOVERY_MS;
-}
-
-enum quorum_action quorum_decide(const struct doubted_vips *doubted, const struct quorum_receiver *receiver,
-                                 uint64_t now_ms)
-{
-    assert(doubted->has_updates);
-    if (is_page_outdated(doubted, receiver, now_ms)) {
-        return QUORUM_SEND_RESOLUTION;
+    if (!loss->is_confirmed) {
+        return QUORUM_SEND_NOTHING;
     }
-    if (doubted->served_ms != 0) {
-        bool is_wanted = receiver->min_severity <= SEVERITY_WARNING;
-
-        return is_wanted && receiver->delivered == SEVERITY_INFO ? QUORUM_SEND_WARNING : QUORUM_SEND_NOTHING;
+    if (loss->served_ms == 0) {
+        return QUORUM_SEND_PAGE;
     }
-    /* A page follows a warning, and is updated if a further VIP stops being served. */
-    bool has_news = receiver->delivered != SEVERITY_CRITICAL || doubted->n_ever > receiver->n_doubted;
-    return has_news ? QUORUM_SEND_PAGE : QUORUM_SEND_NOTHING;
+    if (open.has_paged) { /* The next outage could not page while this page is open. */
+        return now_ms >= loss->served_ms + RECOVERY_MS ? QUORUM_SEND_RESOLUTION : QUORUM_SEND_NOTHING;
+    }
+    return min_severity <= SEVERITY_WARNING ? QUORUM_SEND_WARNING : QUORUM_SEND_NOTHING;
 }

@@ -4,6 +4,7 @@
 Usage: inbox.py ADDRESS HTTP-PORT SMTP-PORT
 
 HTTP: POST /refuse gets 404, /late gets 503, /hang gets no response, and /once gets none the first time. Other paths get 200.
+      /picky gets 403 if it comes from the first host that has used it.
 SMTP: recipients that begin with "no" are rejected. Those that begin with "later" are deferred the first time.
 """
 
@@ -23,6 +24,7 @@ def print_json_line(**what):
 
 class WebhookHandler(http.server.BaseHTTPRequestHandler):
     hung = False
+    refused_host = None
 
     def do_POST(self):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
@@ -30,7 +32,10 @@ class WebhookHandler(http.server.BaseHTTPRequestHandler):
         if self.path == "/hang" or (self.path == "/once" and not WebhookHandler.hung):
             WebhookHandler.hung |= self.path == "/once"
             time.sleep(60)
-        self.send_response({"/refuse": 404, "/late": 503}.get(self.path, 200))
+        if self.path == "/picky" and WebhookHandler.refused_host is None:
+            WebhookHandler.refused_host = self.client_address[0]
+        picky_status = 403 if self.client_address[0] == WebhookHandler.refused_host else 200
+        self.send_response({"/refuse": 404, "/late": 503, "/picky": picky_status}.get(self.path, 200))
         self.end_headers()
         self.wfile.write(b"no_service" if self.path in ("/refuse", "/late") else b"ok")
 

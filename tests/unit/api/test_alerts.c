@@ -179,6 +179,13 @@ static void test_outage_that_changes_its_cause_pages_once(void **state)
     assert_string_equal(receive_after(*state, "wait 10s", &second), "");
 }
 
+static void test_page_for_a_fault_that_has_just_ended_lists_its_open_alert(void **state)
+{
+    assert_matches(receive_after(*state, "fail_check abc; wait 5s; pass_check abc", &first),
+                   "critical firing: *");
+    assert_matches(first.json, "*Now*! not resolved yet: VIP web is held, but*");
+}
+
 static void test_short_outage_pages_nobody(void **state)
 {
     assert_matches(receive_after(*state, "limit c web; kill c; limit abc web; wait 10s", &first),
@@ -594,6 +601,7 @@ int main(void)
         STORY_TEST(test_renamed_vip_is_resolved_with_the_labels_that_were_sent),
         STORY_TEST(test_alert_of_a_replaced_node_continues_that_of_its_predecessor),
         STORY_TEST(test_outage_that_changes_its_cause_pages_once),
+        STORY_TEST(test_page_for_a_fault_that_has_just_ended_lists_its_open_alert),
         STORY_TEST(test_short_outage_pages_nobody),
         STORY_TEST(test_overdue_move_is_an_outage),
         STORY_TEST(test_stopped_node_is_a_warning_once_it_lasts),

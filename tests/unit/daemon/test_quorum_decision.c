@@ -1,4 +1,4 @@
-/* Tests which messages a node without a quorum sends to a receiver. */
+/* Tests which messages a node sends to a receiver about its quorum. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,82 +13,84 @@
 struct decision_case
 {
     const char *name;
-    struct quorum_receiver receiver;
-    const char *doubts;   /* a digit is the set of the VIPs in doubt, and `|` begins a new loss */
+    enum severity min_severity;
+    const char
+        *story; /* a digit is the set of the VIPs in doubt, `q` a quorum, and `?` an unconfirmed loss */
     const char *messages; /* `w` is a warning, `P` a page, and `r` a resolution */
 };
 
 /* clang-format off */
 static const struct decision_case CASES[] = {
-    {"all VIPs are served", {0},
-     "000",
-     "w.."},
-    {"a pager gets no warning", {.min_severity = SEVERITY_CRITICAL},
+    {"all VIPs are served", SEVERITY_WARNING,
+     "?000qq",
+     ".w..r."},
+    {"a pager gets no warning", SEVERITY_CRITICAL,
      "0011",
      "..P."},
-    {"a page follows a warning, and a further VIP updates it", {0},
-     "011331",
-     "wP.P.."},
-    {"a VIP that flaps is no news", {0},
+    {"a page follows a warning, and further VIPs share one update", SEVERITY_WARNING,
+     "0113377777777",
+     "wP.........P."},
+    {"a VIP that flaps is no news", SEVERITY_WARNING,
      "10101",
      "P...."},
-    {"each outage has a page", {.min_severity = SEVERITY_CRITICAL},
+    {"each outage has a page", SEVERITY_CRITICAL,
      "100000001",
      "P.....r.P"},
-    {"a short recovery resolves nothing", {0},
+    {"a short recovery resolves nothing", SEVERITY_WARNING,
      "1000001000",
      "P........."},
-    {"an open page covers the next loss", {0},
-     "1|13",
-     "P|.P"},
-    {"a recovery counts anew in the next loss", {0},
-     "1000|000000",
-     "P...|.....r"},
+    {"a page lasts until the leader has had time for its own", SEVERITY_WARNING,
+     "1qqqqqqqqqq",
+     "P........r."},
+    {"an open page covers the next loss", SEVERITY_WARNING,
+     "1qq?1",
+     "P...."},
+    {"a recovery counts anew in the next loss", SEVERITY_WARNING,
+     "1000q000000",
+     "P.........r"},
 };
 /* clang-format on */
 
-/* Notes the delivery of the action's message, and returns its character. */
-static char deliver(enum quorum_action action, const struct doubted_vips *doubted,
-                    struct quorum_receiver *receiver)
+static void play_second(struct quorum_loss *loss, char step, uint64_t now_ms)
 {
-    switch (action) {
-    case QUORUM_SEND_NOTHING:
-        break;
-    case QUORUM_SEND_WARNING:
-        receiver->delivered = SEVERITY_WARNING;
-        return 'w';
-    case QUORUM_SEND_PAGE:
-        receiver->delivered = SEVERITY_CRITICAL;
-        receiver->has_paged = true;
-        receiver->n_doubted = doubted->n_ever;
-        return 'P';
-    case QUORUM_SEND_RESOLUTION:
-        receiver->delivered = SEVERITY_INFO;
-        receiver->has_paged = false;
-        return 'r';
+    if (step != 'q') {
+        loss->quorum_ms = 0;
+    } else if (loss->quorum_ms == 0) {
+        loss->quorum_ms = now_ms;
     }
-    return '.';
+    if (step == 'q' || step == '?') {
+        loss->is_confirmed = false;
+        return;
+    }
+    const uint64_t vips[VIPS_MAX / 64] = {[VIPS_MAX / 64 - 1] = (uint64_t)(step - '0')};
+    quorum_loss_confirm(loss, vips, now_ms);
 }
 
 static void test_messages(void **state)
 {
     FOR_ALL(row, CASES) {
-        struct doubted_vips doubted = {0};
-        struct quorum_receiver receiver = row->receiver;
+        struct quorum_loss loss = {};
+        struct quorum_messages open = {};
+        enum quorum_action last = QUORUM_SEND_NOTHING;
+        uint32_t n_reported = 0;
         char messages[16] = "";
 
         print_message("%s\n", row->name);
-        for (size_t i = 0; row->doubts[i] != '\0'; i++) {
-            if (row->doubts[i] == '|') {
-                doubted_vips_begin_loss(&doubted, receiver.has_paged);
-                messages[i] = '|';
-                continue;
-            }
-            const uint64_t vips[VIPS_MAX / 64] = {[VIPS_MAX / 64 - 1] = (uint64_t)(row->doubts[i] - '0')};
+        for (size_t i = 0; row->story[i] != '\0'; i++) {
             uint64_t now_ms = (i + 1) * 1000;
 
-            doubted_vips_update(&doubted, vips, now_ms);
-            messages[i] = deliver(quorum_decide(&doubted, &receiver, now_ms), &doubted, &receiver);
+            play_second(&loss, row->story[i], now_ms);
+            enum quorum_action action = quorum_decide(&loss, open, row->min_severity, now_ms);
+            if (action == QUORUM_SEND_NOTHING || (action == last && n_reported == loss.n_reported)) {
+                messages[i] = '.';
+                continue;
+            }
+            messages[i] = ".wPr"[action];
+            last = action;
+            n_reported = loss.n_reported;
+            open.has_warned =
+                action != QUORUM_SEND_RESOLUTION && (open.has_warned || action == QUORUM_SEND_WARNING);
+            open.has_paged = action == QUORUM_SEND_PAGE;
         }
         assert_string_equal(messages, row->messages);
     }
