@@ -79,13 +79,20 @@ static void describe_move_item(const struct table *table, struct notice_item *it
 
     memcpy(names, item->text, sizeof names);
     struct buffer text = buffer_from_array(item->text, sizeof item->text);
+    char change[2 * NAME_SIZE + sizeof "moved from  to "];
+    if (entry->to == SLOT_NONE) {
+        TEXT_PRINT(change, "left %s", from);
+    } else if (entry->from == SLOT_NONE) {
+        TEXT_PRINT(change, "went to %s", to);
+    } else {
+        TEXT_PRINT(change, "moved from %s to %s", from, to);
+    }
     if (item->n == 1) {
-        buffer_print(&text, "VIP %s moved from %s to %s: %s", names, from, to, why.message);
+        buffer_print(&text, "VIP %s %s: %s", names, change, why.message);
         return;
     }
 
-    buffer_print(&text, "%u VIPs moved from %s to %s (%.100s): %.900s", item->n, from, to, why.message,
-                 names);
+    buffer_print(&text, "%u VIPs %s (%.100s): %.900s", item->n, change, why.message, names);
     if (item->n > ITEM_VIP_NAMES_MAX) {
         buffer_print(&text, " and %u more", item->n - ITEM_VIP_NAMES_MAX);
     }

@@ -1,4 +1,4 @@
-/* Finds the problems that repeat an earlier one. See duplicates.h. */
+/* Finds the problems that repeat another one. See duplicates.h. */
 
 #include "api/problems/duplicates.h"
 
@@ -19,23 +19,73 @@ static bool repeats_problem(const struct finding *later, const struct finding *e
     return false;
 }
 
-static bool lacks_quorum(const struct listed_finding *problems)
+static bool has_cause(const struct listed_finding *problems, enum problem_cause cause)
 {
     for (const struct listed_finding *problem = problems; problem != NULL; problem = problem->next) {
-        if (problem->details.cause == PROBLEM_NO_QUORUM) {
+        if (problem->details.cause == cause) {
             return true;
         }
     }
     return false;
 }
 
-void api_mark_duplicate_problems(struct listed_finding *problems)
+/* Adds the VIPs to `vips` that cannot serve because of `problem`, if that is a missing primary. */
+static void add_vips_without_primary(const struct table *table, const struct problem *problem,
+                                     uint64_t vips[VIPS_MAX / 64])
+{
+    if (problem->cause == PROBLEM_ROLE_MISSING) {
+        FOR_VIPS(slot, vip, table) {
+            if (has_bit(table_checks_of(table, vip) & table->required, problem->subject)) {
+                bitset_assign(vips, slot, true);
+            }
+        }
+    } else if (problem->cause == PROBLEM_BACKENDS_FAILING && table->services[problem->subject].check.role) {
+        const struct service *service = &table->services[problem->subject];
+
+        FOR_FIRST(slot, service->vips, service->n_vips) {
+            if (table->vips[*slot].owner != SLOT_NONE) { /* Backends do not explain a missing owner. */
+                bitset_assign(vips, *slot, true);
+            }
+        }
+    }
+}
+
+/* Returns whether the missing primaries in `problems` explain every VIP that has a problem with `cause`. */
+static bool is_due_to_missing_primary(const struct api_call *call, const struct listed_finding *problems,
+                                      enum problem_cause cause)
+{
+    uint64_t vips[VIPS_MAX / 64] = {};
+
+    FOR_PROBLEMS(problem, &call->findings->objects)
+    {
+        if (problem->kind != ALERT_SUBJECT_VIP && problem->is_observed &&
+            has_cause(problems, problem->cause)) {
+            add_vips_without_primary(call->table, problem, vips);
+        }
+    }
+    FOR_PROBLEMS(problem, &call->findings->objects)
+    {
+        if (problem_is_observed_as(problem, cause) && !bitset_test(vips, problem->subject)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void api_mark_duplicate_problems(const struct api_call *call, struct listed_finding *problems)
 {
     for (struct listed_finding *later = problems; later != NULL; later = later->next) {
-        /* The summary of a lost quorum says which VIPs are served. */
-        later->is_duplicate = later->details.cause == PROBLEM_SERVED_WITHOUT_QUORUM && lacks_quorum(problems);
+        enum problem_cause cause = later->details.cause;
+
+        /* The summary says which VIPs are served without a quorum, and which are down. */
+        if (cause == PROBLEM_SERVED_WITHOUT_QUORUM) {
+            later->is_duplicate = has_cause(problems, PROBLEM_NO_QUORUM);
+        } else if (cause == PROBLEM_VIP_UNHELD || cause == PROBLEM_VIP_NOT_SERVING) {
+            later->is_duplicate = is_due_to_missing_primary(call, problems, cause);
+        }
         for (const struct listed_finding *earlier = problems; earlier != later; earlier = earlier->next) {
-            later->is_duplicate |= repeats_problem(&later->details, &earlier->details);
+            later->is_duplicate |=
+                !earlier->is_duplicate && repeats_problem(&later->details, &earlier->details);
         }
     }
 }

@@ -545,7 +545,7 @@ struct listed_finding *api_list_problems(const struct api_call *call, const stru
     if (receiver != NULL) {
         problems = select_findings(call, problems, receiver);
     }
-    api_mark_duplicate_problems(problems);
+    api_mark_duplicate_problems(&looking, problems);
     return problems;
 }
 
