@@ -21,7 +21,7 @@ SETTLE_S = 180
 QUIET_S = 3
 QUIET_MAX_S = 45
 REFRESH_S = 2 / 30  # frames a second for one VIP: two each 60 s, with room
-FOLLOW_UPS_S = 150  # A node repeats a burst of many announcements three times, between its refreshes.
+FOLLOW_UPS_PER_S = 5  # Refreshes and other frames can leave so few of a port's 12 frames a second to the follow-ups of a burst.
 REFRESH_PERIOD_S = 60  # The refreshes of many VIPs are not spread evenly, so only a whole period shows their cost.
 LOOK_S = 2
 # An idle daemon tests its disk at most once in ten seconds: one page, and those of inodes. A log entry takes many times as much.
@@ -109,7 +109,7 @@ def measure(nodes, vips, seconds, quiet_s=QUIET_MAX_S, timing="default", awaits_
                                  "--timeout", f"{BATCH_S - 20}s", timeout=BATCH_S)
         clusters.wait_until(lambda: held(cluster) == vips, "all held", timeout=SETTLE_S)
         if awaits_follow_ups:
-            time.sleep(FOLLOW_UPS_S)  # Nothing shows their end, and their rate resembles that of the refreshes.
+            time.sleep(vips / nodes / FOLLOW_UPS_PER_S)  # Nothing shows their end, and their rate resembles that of the refreshes.
             seconds = look_s = REFRESH_PERIOD_S
         assert vips != 1 or cluster.wait_held(cluster.vip4(0)) == [cluster.leader()]
         with contextlib.suppress(clusters.Timeout):  # on a machine as busy as that something always happens: the figures tell
