@@ -181,7 +181,8 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         conflict_send_beacon(modules->conflict, action->beacon.vip, &action->beacon.content);
         break;
     case ACT_ECHO:
-        conflict_send_echo(modules->conflict, action->vip);
+        holder_probes_send(modules->holder_probes, action->vip,
+                           prober_knows_that_pings_pass(modules->prober, action->vip));
         break;
     case ACT_HOOK:
         run_hook(modules, action);

@@ -29,6 +29,7 @@
 #include "daemon/pair/presence.h"
 #include "daemon/ports/port_watch.h"
 #include "daemon/programs/audit.h"
+#include "daemon/reach/holder_probes.h"
 #include "daemon/reach/member_survey.h"
 #include "daemon/reach/probe_engine.h"
 #include "daemon/reach/prober.h"
@@ -119,6 +120,7 @@ struct modules
     struct move_cleanup *move_cleanup;
     struct referrals *referrals;
     struct probe_engine *probe_engine;
+    struct holder_probes *holder_probes;
     struct health_checks *health;
     struct client_reports *client_reports;
     struct refused_clients *refused_clients;

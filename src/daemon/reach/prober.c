@@ -72,6 +72,11 @@ void prober_handle_message(struct prober *prober, const struct arp_nd *message, 
     }
 }
 
+bool prober_knows_that_pings_pass(const struct prober *prober, int vip)
+{
+    return vip_probes_know_that_pings_pass(prober->vips, vip);
+}
+
 bool prober_has_suspected_arp_limit(const struct prober *prober)
 {
     return vip_probes_suspect_arp_limit(prober->vips);

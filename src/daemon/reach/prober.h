@@ -27,6 +27,9 @@ void prober_tick_if_due(struct prober *prober);
 /* Records a message of ARP or neighbour discovery that has arrived on the interface `dev`. */
 void prober_handle_message(struct prober *prober, const struct arp_nd *message, const char *dev);
 
+/* Returns whether the VIP has replied to echo requests, and has not answered only a SYN since. */
+bool prober_knows_that_pings_pass(const struct prober *prober, int vip);
+
 /* Returns whether probes have shown signs of a switch that limits ARP in the last hour. */
 bool prober_has_suspected_arp_limit(const struct prober *prober);
 

@@ -156,6 +156,11 @@ static enum resolution get_resolution(const struct vip_probes *probes, const str
 
 /* ---------------------------------------------------------------- Results */
 
+bool vip_probes_know_that_pings_pass(const struct vip_probes *probes, int vip)
+{
+    return probes->vips[vip].passes_echoes && probes->vips[vip].syn != SYN_ANSWERED;
+}
+
 static void report_answer(struct vip_probes *probes, const struct probed_vip *vip)
 {
     struct addr own;

@@ -16,6 +16,9 @@ void vip_probes_poll(struct vip_probes *probes);
 /* Passes a message of ARP or neighbour discovery to the check that may be waiting for it. */
 void vip_probes_handle_message(struct vip_probes *probes, const struct arp_nd *message);
 
+/* Implements prober_knows_that_pings_pass(). */
+bool vip_probes_know_that_pings_pass(const struct vip_probes *probes, int vip);
+
 /* Returns whether the checks have shown signs of a switch that limits ARP in the last hour. */
 bool vip_probes_suspect_arp_limit(const struct vip_probes *probes);
 

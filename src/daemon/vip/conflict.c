@@ -14,7 +14,6 @@
 
 #include "base/fnv.h"
 #include "daemon/timer.h"
-#include "daemon/vip/holder_echo.h"
 #include "daemon/vip/member_mac.h"
 #include "daemon/vip/probe_source.h"
 #include "io/net/conflict_probes.h"
@@ -52,7 +51,6 @@ struct conflict_detector
     struct arp_queue *queue;
     struct timer queue_timer;
     struct conflict_probes *probes; /* NULL unless the module is open */
-    struct holder_echo *echo; /* NULL until it is first needed */
     struct use
     {
         struct addr vip;
@@ -213,14 +211,6 @@ void conflict_send_beacon(struct conflict_detector *detector, uint16_t slot, con
         conflict_probes_send(detector->probes, &(struct probe_frame){.dev = link->name, .target = vip, .sender = &from, .is_marked = true, .key = slot,
                                                                      .payload = bytes, .payload_size = beacon_encode(beacon, bytes)});
     }
-}
-
-void conflict_send_echo(struct conflict_detector *detector, uint16_t slot)
-{
-    if (detector->echo == NULL) {
-        detector->echo = holder_echo_open(detector->context);
-    }
-    holder_echo_send(detector->echo, slot);
 }
 
 void conflict_probe_held_vip(struct conflict_detector *detector, uint16_t slot)
@@ -583,5 +573,4 @@ void conflict_close(struct conflict_detector *detector)
     watch_close(detector->watch);
     conflict_probes_free(detector->probes);
     detector->probes = NULL;
-    holder_echo_close(detector->echo);
 }

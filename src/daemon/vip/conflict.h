@@ -56,9 +56,6 @@ void conflict_start_probe(struct conflict_detector *detector, const struct actio
 /* Executes ACT_BEACON. */
 void conflict_send_beacon(struct conflict_detector *detector, uint16_t slot, const struct beacon *beacon);
 
-/* Executes ACT_ECHO. */
-void conflict_send_echo(struct conflict_detector *detector, uint16_t slot);
-
 /* Sends one probe for a VIP that this node holds, to find out whether another host has its address, too. */
 void conflict_probe_held_vip(struct conflict_detector *detector, uint16_t slot);
 

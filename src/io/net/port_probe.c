@@ -49,7 +49,9 @@ int port_probe_send(const struct port_probe *probe)
     bool is_ipv6 = probe->to.addr.family == 6;
     struct sockaddr_storage to;
     socklen_t len = sockaddr_from_endpoint(&probe->to, &to);
-    AUTO_CLOSE int fd = sockaddr_bound(&(struct endpoint){.addr = probe->from}, probe->type);
+    /* A link-local source cannot be bound before the interface is. The kernel chooses it anyway. */
+    const struct addr from = addr_is_link_local(&probe->from) ? (struct addr){.family = 6} : probe->from;
+    AUTO_CLOSE int fd = sockaddr_bound(&(struct endpoint){.addr = from}, probe->type);
 
     if (fd < 0) {
         return fd;

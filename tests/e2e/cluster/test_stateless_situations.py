@@ -73,9 +73,9 @@ class Situation(DaemonStage):
 
     @verb
     def block_pings(self):
-        """No node answers an echo request."""
+        """No node answers another host's echo request."""
         for node in self.network:
-            add_filter(node.netns, "inet pings", "input", "icmp type echo-request drop", "icmpv6 type echo-request drop")
+            add_filter(node.netns, "inet pings", "input", "iif lo accept", "icmp type echo-request drop", "icmpv6 type echo-request drop")
 
     @verb
     def start_pausable(self, name):
@@ -271,9 +271,11 @@ ROWS = {
     "default-route-lost-and-gateway-without-pings": "silence_gateway; form; delete_default_route a; expect_one_move",
     "daemon-stalls": "form; stall a 0.3; expect_no_move",
     "daemon-stalls-without-pings": "block_pings; form; stall a 0.3; expect_no_move",
+    "last-holder-hangs-without-pings": "block_pings; require_check; form; fail_check b; wait 3; stall a 3; expect_no_move",
     "standby-pauses-without-pings": "block_pings; start_pausable b; form; pause_after_syn; stall a 0.3; expect_no_move; expect_pause",
     "power-loss-while-standbys-reject": "reject_requests; form; cut_power a; expect_one_move",
     "power-loss-while-standbys-reset": "reset_connections; form; cut_power a; expect_one_move",
+    "power-loss-while-failing-standby-resets": "reset_connections; require_check; form; fail_check b; wait 3; cut_power a; expect_one_move",
     "heartbeats-lost": "form; partition a; expect_no_move",
     "heartbeats-lost-without-pings": "block_pings; form; partition a; expect_no_move",
     "heartbeats-lost-behind-port-filters": "port_filters; form; partition a; expect_no_move",
@@ -294,7 +296,7 @@ ROWS = {
     # Only announcements show that the holder serves, and both standbys bid at the same moment.
     "one-announcement-answers-all-bids": "form; limit_arp; firewall b; firewall c; expect_no_move 6",
 }
-ROWS_FOR_PAIR = {"standby-pauses-without-pings"}
+ROWS_FOR_PAIR = {"power-loss-while-failing-standby-resets", "last-holder-hangs-without-pings", "standby-pauses-without-pings"}
 ROWS_FOR_THREE = {
     "quorum-lost-with-fast-timing",
     "parted-standbys-and-dead-holder",

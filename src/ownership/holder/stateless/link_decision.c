@@ -233,6 +233,14 @@ bool link_decision_trusts_syn(const struct core *core, unsigned vip, time_ns now
     return core_get_peer_lease_ms(core, watch->holder, now) > 0;
 }
 
+bool link_decision_may_find_last_holder(const struct core *core, unsigned vip, time_ns now)
+{
+    constexpr time_ns LAST_HOLDER_NS = 300000 * MS; /* the lifetime of a last holder's address */
+
+    return link_reports_get_fitness(core, core->slot, vip) >= LINK_FAILING &&
+           now < core->link.watches[vip].since + LAST_HOLDER_NS;
+}
+
 bool link_decision_blocks_vip(const struct core *core, unsigned vip, time_ns now)
 {
     if (core->link.n_active == 0) {

@@ -20,6 +20,10 @@ bool link_decision_holds_vip(const struct core *core, unsigned vip, time_ns now)
  * name of a dead host, so that is only so until the holder's lease or deadline ends. */
 bool link_decision_trusts_syn(const struct core *core, unsigned vip, time_ns now);
 
+/* Returns whether a holder whose daemon hangs may still serve, because this node is no successor for it
+ * (docs/design/last-holder.md). */
+bool link_decision_may_find_last_holder(const struct core *core, unsigned vip, time_ns now);
+
 /* Returns whether this node must not hold the VIP under its lease, because it leaves it to a fitter node.
  * Under a lease that it continues alone, that is also so if it may not hold the VIP or has yielded it. */
 bool link_decision_blocks_vip(const struct core *core, unsigned vip, time_ns now);
