@@ -277,6 +277,9 @@ const char *vipd_version(void);
  *   takeover.report -> between nodes only: the end of the sender's log
  *   uptime.report -> between nodes only: when the sender has served its VIPs without a quorum
  *   clients.report -> between nodes only: what the clients of the sender's VIPs get
+ *   ports.probe -> between nodes only: a port of the sender that is to be probed
+ *   ports.probed -> between nodes only: the result of that probe
+ *   ports.report -> between nodes only: the sender's verdicts on ports
  *   node.add: node, address, credential? -> the same
  *   node.set: node, name? (a new one), address?, role? (auto, voter, spare) -> the same
  *   node.remove: node -> the same

@@ -11,6 +11,7 @@ TOP = pathlib.Path(__file__).resolve().parents[2]
 MANUAL_COMMENT = r"/\*\* ((?s:.*?))\*/"
 STRING = r'"(?:[^"\\]|\\.)*"'
 DEFINE = re.compile(r"^#define ([A-Z][A-Z0-9_]+) +(.+?)(?: */\*.*)?$", re.MULTILINE)
+CONSTEXPR = re.compile(r"^(?:static )?constexpr [\w ]+ ([A-Z][A-Z0-9_]+) = (.+?);", re.MULTILINE)
 OPERATORS = {ast.Mult: operator.mul, ast.LShift: operator.lshift, ast.Add: operator.add, ast.Sub: operator.sub}
 STANDARD_CONSTANTS = {"UINT16_MAX": 2**16 - 1, "UINT32_MAX": 2**32 - 1}
 DURATION_UNITS = [("d", 86400000), ("h", 3600000), ("m", 60000), ("s", 1000), ("ms", 1)]
@@ -26,10 +27,11 @@ def unwrap_comment(text):
 
 @functools.cache
 def index_defines():
-    """Returns the text of each macro by its name and its file."""
+    """Returns the text of each macro and constant by its name and its file."""
     defines = collections.defaultdict(dict)
     for path in [*TOP.glob("src/**/*.[ch]"), *TOP.glob("include/**/*.h")]:
-        for name, text in DEFINE.findall(path.read_text()):
+        source = path.read_text()
+        for name, text in DEFINE.findall(source) + CONSTEXPR.findall(source):
             defines[name][str(path)] = text
     return defines
 

@@ -4,6 +4,7 @@ import contextlib
 import ftplib
 import ipaddress
 import json
+import re
 import time
 
 import pytest
@@ -84,7 +85,7 @@ def test_broken_standbys_are_found_and_a_new_firewall_moves_the_vip(vip):
         for node in (a, b):
             delete_filters(node.netns, "inet host")
         eventually(lambda: get_states(site, 80), ALL_WORK)
-        assert "10.77" not in servers["b"].log.read_text() and "fd77" not in servers["b"].log.read_text()
+        assert not re.search("10.77|fd77", servers["b"].log.read_text())
 
 
 @pytest.mark.in_ci("resolver")
@@ -117,7 +118,7 @@ def test_the_published_port_of_a_container_is_judged():
         eventually(lambda: get_states(site, NFT_DNAT)["c"], "fails")
         servers["a"].close()
         time_recovery(lambda: fetch(site.cluster.client, VIP4, NFT_DNAT))
-        assert site.cluster["b"].has(VIP4)
+        assert fetch(site.cluster.client, VIP4, NFT_DNAT) == "b"
 
 
 @pytest.mark.release
@@ -278,7 +279,7 @@ def test_a_scan_a_banned_host_and_a_firewall_that_admits_only_clients_are_harmle
         for node in site.cluster:
             drop_port(node, OTHER_PORT, f"ip saddr {{ {', '.join(other.ip4 for other in site.cluster)} }}")
         eventually(lambda: (site.ask(), get_states(site))[1], {"a": "works", "b": "unknown", "c": "unknown"})
-        assert a.has(VIP4) and {row["port"] for row in a.vipctl("vip", "show", VIP4)["readiness"]} == {PORT}
+        assert site.ask() == "a" and {row["port"] for row in a.vipctl("vip", "show", VIP4)["readiness"]} == {PORT}
 
 
 @pytest.mark.release
