@@ -464,14 +464,27 @@ static const char *format_unheld_vip_cell(const struct vipd_value *row, const ch
     return NULL;
 }
 
-/* Prints a table of the VIPs that no node holds, with the reason for each. */
+static bool have_same_cause(const struct vipd_value *rows)
+{
+    FOR_EACH(row, rows) {
+        if (!has_text(row, "cause", get_text(vipd_first(rows), "cause"))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Prints a table of the VIPs that no node holds, with the reason for each. With a quorum, the problems above
+ * give one reason, so the table is needed only if there are several. */
 static void print_unheld_vips(struct cli *cli, const struct vipd_value *status, unsigned max_rows)
 {
     const struct vipd_value *rows = vipd_get(status, "unheld");
     uint64_t n_unheld = get_uint(vipd_get(status, "vips"), "unheld");
+    bool is_explained = cli->format != FORMAT_WIDE && get_bool(status, "quorum") &&
+                        n_unheld == vipd_count(rows) && have_same_cause(rows);
     uint32_t n_shown = 0;
 
-    if (vipd_count(rows) == 0) {
+    if (vipd_count(rows) == 0 || is_explained) {
         return;
     }
     say(cli, "\n");

@@ -40,6 +40,8 @@ def test_a_dead_primary_is_one_problem_and_hides_no_other():
             moves = eventually(lambda: received("http", "VipdMoved"))
             assert "nobody" not in json.loads(moves[0]["body"])["text"]
             eventually(list_shown_causes, {"role-missing"})
+            assert "UNHELD" not in a.vipctl_raw("status").stdout
 
             c.kill()
             eventually(list_shown_causes, lambda causes: {"role-missing", "node-down", "vip-unheld"} <= causes)
+            eventually(lambda: "UNHELD" in a.vipctl_raw("status").stdout, True)
