@@ -144,7 +144,7 @@ struct link_rank
     enum link_fitness fitness;
     bool is_leased;
     uint64_t applied; /* the log index of the node's table */
-    uint32_t order;   /* from link_scope_get_order() */
+    uint64_t order;   /* from link_scope_get_order() */
 };
 
 /* A frame that has shown a member to hold a stateless VIP. */
@@ -187,7 +187,7 @@ struct link_watch
 /* What the order of succession needs to know about a VIP. The first VIP of a group has it for all of them. */
 struct link_order
 {
-    uint64_t weighted_checks;
+    uint64_t checks;
     uint64_t crowded_nodes; /* These own a VIP that it must be apart from. */
 };
 
@@ -545,6 +545,7 @@ struct core
         bool has_vip_without_owner;
         uint16_t first_of_group[GROUPS_MAX];
         uint16_t group_preferences[GROUPS_MAX][NODES_MAX]; /* the greatest of any VIP in the group */
+        uint16_t group_failing_ports[GROUPS_MAX][NODES_MAX]; /* the sum over its VIPs */
 
         uint64_t granted[BIT_WORDS]; /* the VIP slots in the stage LINK_HOLDING */
         uint32_t n_granted;

@@ -15,6 +15,7 @@
  *         usable: heard by the leader and with a lease. Nor may it be a node that has a VIP which this one must be apart from.
  *         A VIP does not flee from a failing check to a node on which that check has failed a moment ago.
  *         A stateless VIP avoids a node whose server has stopped listening, if it has a better place (plan_early.c).
+ *         A failing port can drive a VIP away, and a VIP that need not move does not go where one fails (plan_ports.c).
  *         A group is asked as one; when no node can have all of it, its VIPs go their own ways.
  *      3. The node that it is pinned to (`vip move --to`).
  *      4. The node that is serving a stateless VIP by the link's decision, so that the return of a quorum moves nothing.
@@ -26,7 +27,7 @@
  *         maintenance: the node that it was taken from.
  *         Else where it is. A group that is scattered gathers on one of its owners: the most preferred one, else the one
  *         with most of it.
- *      5. The node with the greatest preference, less the weights of its failing checks.
+ *      5. The nodes with the fewest failing ports, and of these the one with the greatest preference, less the weights of its failing checks.
  *      6. The node with the fewest VIPs for its capacity, counting what was placed before.
  *      7. The first node, by slot.
  *
@@ -429,6 +430,7 @@ void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, s
     ret->open = ret->base & input->usable;
     ret->lowering = plan_lowering(input->table);
     plan_collect_stopped_servers(ret);
+    plan_collect_failing_ports(ret);
     scratch->ripe_ms = UINT32_MAX;
     scratch->awaits = false;
     set_costs(ret);
@@ -436,6 +438,7 @@ void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, s
     put_fixed(ret);
     for_undecided(ret, stays_for_pause, put_with_owner);
     for_undecided(ret, any, plan_exclude_doubting_nodes);
+    plan_follow_ports(ret);
     plan_exclude_stopped_nodes(ret);
     for_undecided(ret, any, put_at_fallback_node);
     if (input->table->managed_index != 0) {

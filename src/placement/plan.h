@@ -93,6 +93,18 @@ uint32_t plan_defer_moves_for_dry_runs(const struct table *table, struct plan_sc
  * input, or none, and that no move gives to another where they would be reached and their services forwarded. As a set of slots; returns how many. */
 uint32_t plan_stranded(const struct plan_input *input, const struct move *moves, uint32_t n, uint64_t ret[VIPS_MAX / 64]);
 
+/* A port that fails on the target of a move, and not on the node that the VIP leaves. */
+struct port_harm
+{
+    const struct learnt_port *port; /* nullptr if there is none */
+    int node;
+};
+
+/* Returns whether any port fails on any node. Otherwise no move can harm one. */
+bool plan_has_failing_ports(const struct table *table);
+/* Returns the harm that a move would do to a VIP which is served now. */
+struct port_harm plan_find_port_harm(const struct table *table, const struct move *move);
+
 /* Which nodes could hold each VIP now, by whatever decides it: fills scratch->able[] of the VIPs for which it matters since when, and marks
  * them in `ret`. */
 void plan_could_hold(const struct plan_input *input, struct plan_scratch *scratch, uint64_t ret[VIPS_MAX / 64]);

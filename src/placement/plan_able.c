@@ -10,6 +10,7 @@
 #include "table/lookup.h"
 #include "placement/plan_private.h"
 #include "table/managed.h"
+#include "table/vip/port_moves.h"
 
 #define NETWORKS_MAX 64
 #define ANSWERS 16
@@ -298,8 +299,12 @@ void plan_could_hold(const struct plan_input *input, struct plan_scratch *scratc
     plan_able(&plan);
     plan.open = plan.base;
     plan_collect_stopped_servers(&plan);
-    for (int slot = 0; (plan.stopped_checks | plan.with_dead_ports) != 0 && slot < input->table->vips_end; slot++) {
+    plan_collect_failing_ports(&plan);
+    for (int slot = 0; (plan.stopped_checks != 0 || plan.has_failing_ports) && slot < input->table->vips_end; slot++) {
         scratch->able[slot] &= ~plan_find_stopped_nodes(&plan, slot);
+        if (bitset_test(plan.with_failing_port, slot)) {
+            scratch->able[slot] &= ~port_moves_find_failing_nodes(input->table, slot);
+        }
     }
 }
 

@@ -13,7 +13,7 @@ int plan_best(const struct plan *plan, int unit, uint64_t nodes)
     int32_t weight = 0;
     int chosen = SLOT_NONE;
 
-    FOR_BITS(node, nodes) {
+    FOR_BITS(node, plan_select_readiest(plan, unit, nodes)) {
         int32_t own = plan_weight(plan, unit, node);
 
         if (chosen == SLOT_NONE || own > weight ||

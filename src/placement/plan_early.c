@@ -2,18 +2,13 @@
  * (docs/design/early-moves.md). */
 
 #include "placement/plan_private.h"
-#include "table/vip/dead_ports.h"
 
 void plan_collect_stopped_servers(struct plan *plan)
 {
     plan->stopped_checks = 0;
-    plan->with_dead_ports = 0;
     FOR_BITS(node, plan->open) {
         if (plan->input->stopped != NULL) {
             plan->stopped_checks |= plan->input->stopped[node].checks;
-        }
-        if (plan->table->nodes[node].faults.dead_ports.n > 0) {
-            plan->with_dead_ports |= 1ull << node;
         }
     }
 }
@@ -38,38 +33,27 @@ static uint64_t find_nodes_that_report(const struct plan *plan, uint64_t checks)
 
 uint64_t plan_find_stopped_nodes(const struct plan *plan, int slot)
 {
-    const struct vip *vip = &plan->table->vips[slot];
-
-    if ((plan->stopped_checks | plan->with_dead_ports) == 0 || !early_move_suits_vip(plan->table, vip)) {
+    if (plan->stopped_checks == 0) {
         return 0;
     }
-    return find_nodes_that_report(plan, early_move_get_checks(plan->table, vip)) |
-           dead_ports_find_nodes(plan->table, slot, plan->with_dead_ports);
+    return find_nodes_that_report(plan, early_move_get_checks(plan->table, &plan->table->vips[slot]));
 }
 
-/* What can move a unit early. */
-struct early_reasons
-{
-    uint64_t checks;
-    uint64_t dead_nodes; /* These report a dead port of one of its VIPs. */
-};
-
-/* All VIPs of the unit must be suited, and share an owner. */
-static struct early_reasons find_reasons_of_unit(const struct plan *plan, int unit)
+/* Returns the checks that can move the unit early. All of its VIPs must be suited, and share an owner. */
+static uint64_t find_checks_of_unit(const struct plan *plan, int unit)
 {
     const struct table *table = plan->table;
-    struct early_reasons reasons = {0};
+    uint64_t checks = 0;
 
     FOR_UNIT(slot, plan, unit) {
         const struct vip *vip = &table->vips[slot];
 
         if (!early_move_suits_vip(table, vip) || vip->owner != table->vips[unit].owner) {
-            return (struct early_reasons){0};
+            return 0;
         }
-        reasons.checks |= early_move_get_checks(table, vip);
-        reasons.dead_nodes |= dead_ports_find_nodes(table, slot, plan->with_dead_ports);
+        checks |= early_move_get_checks(table, vip);
     }
-    return reasons;
+    return checks;
 }
 
 /* The node that the unit has left early does not count. It has run its checks often since then, so its report
@@ -102,23 +86,18 @@ static uint64_t find_failing_nodes(const struct table *table, uint64_t checks)
 }
 
 /* Returns whether the owner's report is newer than the unit's arrival. An older one may be outdated, because
- * only the next regular run of the check, or the next client, ends it. */
+ * only the next regular run of the check ends it. */
 static bool has_stopped_since_arrival(const struct plan *plan, int unit, uint64_t checks)
 {
     const struct table *table = plan->table;
     int owner = (int)table->vips[unit].owner;
     uint64_t arrival_index = 0;
-    bool has_dead_port = false;
 
     FOR_UNIT(slot, plan, unit) {
         if ((plan->scratch->aux[slot] & PLAN_FIXED) != 0) {
             return false;
         }
         arrival_index = MAX(arrival_index, table->vips[slot].moved);
-        has_dead_port |= dead_ports_find_current(&table->nodes[owner].faults.dead_ports, table, slot) != NULL;
-    }
-    if (has_dead_port) {
-        return true;
     }
     return get_stopped_checks(plan, owner, checks) != 0 && arrival_index <= plan->input->stopped[owner].index;
 }
@@ -126,9 +105,8 @@ static bool has_stopped_since_arrival(const struct plan *plan, int unit, uint64_
 static void exclude_for_unit(struct plan *plan, int unit)
 {
     uint64_t *able = &plan->scratch->able[unit];
-    const struct early_reasons reasons = find_reasons_of_unit(plan, unit);
-    uint64_t checks = reasons.checks;
-    uint64_t stopped = find_nodes_that_report(plan, checks) | reasons.dead_nodes;
+    uint64_t checks = find_checks_of_unit(plan, unit);
+    uint64_t stopped = find_nodes_that_report(plan, checks);
     int owner = (int)plan->table->vips[unit].owner;
     int pin = plan_pin(plan, unit);
 
@@ -161,9 +139,8 @@ static void bar_from_owner(struct plan *plan, int slot, int other)
     }
 }
 
-/* Bars each unit from the present owners of the VIPs that it must be apart from. An early move therefore
- * displaces no other VIP. */
-static void bar_from_present_owners(struct plan *plan)
+/* An early move therefore displaces no other VIP. */
+void plan_bar_from_present_owners(struct plan *plan)
 {
     FOR_PLANNED(slot, plan) {
         const struct vip_settings *settings = &plan->table->vips[slot].settings;
@@ -180,10 +157,10 @@ static void bar_from_present_owners(struct plan *plan)
 
 void plan_exclude_stopped_nodes(struct plan *plan)
 {
-    if ((plan->stopped_checks | plan->with_dead_ports) == 0) {
+    if (plan->stopped_checks == 0) {
         return;
     }
-    bar_from_present_owners(plan);
+    plan_bar_from_present_owners(plan);
     FOR_PLANNED(slot, plan) {
         if ((plan->scratch->aux[slot] & PLAN_UNIT) != 0) {
             exclude_for_unit(plan, slot);
@@ -195,8 +172,11 @@ void plan_exclude_stopped_nodes(struct plan *plan)
 struct stored_cause plan_get_early_cause(const struct plan *plan, int unit)
 {
     int owner = (int)plan->table->vips[unit].owner;
-    uint64_t checks = get_stopped_checks(plan, owner, find_reasons_of_unit(plan, unit).checks);
+    uint64_t checks = get_stopped_checks(plan, owner, find_checks_of_unit(plan, unit));
 
+    if (plan_find_port_departure(plan, unit) == DEPARTURE_UNDOES_MOVE) {
+        return (struct stored_cause){.kind = CONDITION_CLIENTS_UNANSWERED};
+    }
     if (checks == 0) {
         return (struct stored_cause){.kind = CONDITION_PORT_DEAD};
     }

@@ -89,6 +89,10 @@ static enum condition_kind step_of(const struct plan *plan, int slot, int node)
     if ((plan->scratch->aux[slot] & PLAN_FIXED) != 0) {
         return CONDITION_NO_REASON_TO_MOVE;
     }
+    bool is_harmful = target == owner && plan_in(plan_find_harmful_nodes(plan, unit), node);
+    if (is_harmful || plan_select_as_ready(plan, unit, 1ull << node, target) == 0) {
+        return CONDITION_PORT_DEAD;
+    }
     if (plan_size(plan, unit) > 1 && !plan_in(plan->scratch->able[unit], node)) {
         return CONDITION_GROUP_INELIGIBLE;
     }

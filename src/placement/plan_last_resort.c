@@ -12,6 +12,13 @@ struct choice
     enum link_fitness fitness;
 };
 
+/* What the VIPs of each group share, although they are placed one by one. */
+struct groups
+{
+    uint64_t nodes[GROUPS_MAX];  /* where its VIPs have been placed */
+    uint64_t checks[GROUPS_MAX]; /* the checks of those that need a last resort */
+};
+
 static bool needs_last_resort(const struct plan *plan, int unit)
 {
     const struct vip *vip = &plan->table->vips[unit];
@@ -122,13 +129,48 @@ static uint64_t narrow_nodes(uint64_t nodes, uint64_t wanted)
     return (nodes & wanted) != 0 ? nodes & wanted : nodes;
 }
 
-static void note_node_of_group(const struct plan *plan, int slot, uint64_t nodes_of_groups[GROUPS_MAX])
+/* As in can_serve_vip(), a node's doubts count against it. */
+static int count_failing_checks(const struct plan *plan, const struct vip *vip, uint64_t checks, int node)
+{
+    bool has_doubts = node != vip->owner && plan->input->doubts != NULL;
+    uint64_t failing = has_doubts ? plan->input->doubts[node] : 0;
+
+    FOR_BITS(slot, checks) {
+        const struct check *check = &plan->table->checks[slot];
+        bool fails = node == vip->owner ? plan_in(check->failing, node) : !plan_in(check->passing, node);
+
+        failing |= (uint64_t)fails << slot;
+    }
+    char name[DEV_SIZE];
+    return __builtin_popcountll(failing & checks & plan->table->required) +
+           track_find_down_interface(plan->table, vip, node, true, name);
+}
+
+static uint64_t select_healthiest(const struct plan *plan, const struct vip *vip, uint64_t checks,
+                                  uint64_t nodes)
+{
+    uint64_t best = 0;
+    int fewest = 0;
+
+    FOR_BITS(node, nodes) {
+        int n_failing = count_failing_checks(plan, vip, checks, node);
+
+        if (best == 0 || n_failing < fewest) {
+            best = 0;
+            fewest = n_failing;
+        }
+        best |= (uint64_t)(n_failing == fewest) << node;
+    }
+    return best;
+}
+
+static void note_node_of_group(const struct plan *plan, int slot, struct groups *groups)
 {
     int group = plan->table->vips[slot].group;
     int node = (int)plan->scratch->target[slot];
 
     if (group != SLOT_NONE && node >= 0) {
-        nodes_of_groups[group] |= 1ull << node;
+        groups->nodes[group] |= 1ull << node;
     }
 }
 
@@ -143,7 +185,7 @@ static void release_if_check_says_so(struct plan *plan, int slot)
     }
 }
 
-static void place_vip(struct plan *plan, int slot, uint64_t nodes_of_groups[GROUPS_MAX])
+static void place_vip(struct plan *plan, int slot, struct groups *groups)
 {
     const struct vip *vip = &plan->table->vips[slot];
     uint64_t nodes = find_best_nodes(plan, slot);
@@ -152,33 +194,46 @@ static void place_vip(struct plan *plan, int slot, uint64_t nodes_of_groups[GROU
         release_if_check_says_so(plan, slot);
         return;
     }
+    uint64_t checks = table_checks_of(plan->table, vip);
+    if (vip->group != SLOT_NONE) {
+        nodes = narrow_nodes(nodes, groups->nodes[vip->group]);
+        checks = groups->checks[vip->group];
+    }
+    if (!vip_is_paused(vip) || !plan_in(nodes, vip->owner)) {
+        nodes = select_healthiest(plan, vip, checks, nodes);
+    }
+    if (plan_find_port_departure(plan, slot) != DEPARTURE_NONE) {
+        nodes = plan_select_readiest(plan, slot, nodes);
+    }
     if (plan_in(nodes, vip->owner)) {
         nodes = 1ull << vip->owner;
     }
-    if (vip->group != SLOT_NONE) {
-        nodes = narrow_nodes(nodes, nodes_of_groups[vip->group]);
-    }
     nodes = narrow_nodes(nodes, plan_find_link_holders(plan, slot));
     plan_put(plan, slot, plan_best(plan, slot, nodes));
-    note_node_of_group(plan, slot, nodes_of_groups);
+    note_node_of_group(plan, slot, groups);
 }
 
 void plan_place_on_last_resorts(struct plan *plan)
 {
-    uint64_t nodes_of_groups[GROUPS_MAX] = {0};
+    struct groups groups = {};
     uint64_t needy[VIPS_MAX / 64] = {0};
 
     /* A group that no node can hold has been split, so each of these units is a single VIP. */
     FOR_PLANNED(slot, plan) {
-        if (needs_last_resort(plan, slot)) {
-            bitset_assign(needy, slot, true);
-        } else {
-            note_node_of_group(plan, slot, nodes_of_groups);
+        const struct vip *vip = &plan->table->vips[slot];
+
+        if (!needs_last_resort(plan, slot)) {
+            note_node_of_group(plan, slot, &groups);
+            continue;
+        }
+        bitset_assign(needy, slot, true);
+        if (vip->group != SLOT_NONE) {
+            groups.checks[vip->group] |= table_checks_of(plan->table, vip);
         }
     }
     FOR_PLANNED(slot, plan) {
         if (bitset_test(needy, slot)) {
-            place_vip(plan, slot, nodes_of_groups);
+            place_vip(plan, slot, &groups);
         }
     }
 }

@@ -35,7 +35,7 @@ enum
     PLAN_EVENED = 1 << 7,  /* unit: moved for the sake of an even spread */
     PLAN_HOME_SHIFT = 8,   /* plan_spread.c, of VIPs that it may send elsewhere: slot + 1 of where it belongs, or 0 */
     PLAN_HOME_MASK = 0x7f, /* ... 7 bits */
-    PLAN_EARLY = 1 << 15,  /* unit: leaves a server that has stopped listening */
+    PLAN_EARLY = 1 << 15,  /* unit: leaves a server that has stopped listening, or a failing port */
     PLAN_SIZE_SHIFT = 16,
 };
 
@@ -52,7 +52,8 @@ struct plan
     uint64_t has_service[VIPS_MAX / 64]; /* set of VIP slots; filled only if `cannot_forward` is not empty */
     uint64_t lowering; /* checks with a weight that fail on some node */
     uint64_t stopped_checks; /* checks that some open node reports for a server that has stopped listening */
-    uint64_t with_dead_ports; /* the open nodes that report a dead port of any VIP */
+    bool has_failing_ports;
+    uint64_t with_failing_port[VIPS_MAX / 64]; /* set of VIP slots: a port fails on some node */
     uint64_t cost[NODES_MAX]; /* of one VIP more beside none, by node: the less, the greater its capacity */
     unsigned tries; /* of plan_room.c in this plan */
     uint64_t in_question[VIPS_MAX / 64]; /* set of VIP slots, for plan_next() */
@@ -124,13 +125,34 @@ bool plan_awaits(const struct plan *plan, int unit, int node);
 enum condition_kind plan_checked(const struct plan *plan, int vip, int node); /* CONDITION_NONE, or what its checks say */
 
 /* plan_early.c */
-void plan_collect_stopped_servers(struct plan *plan); /* fills plan->stopped_checks and plan->with_dead_ports */
+void plan_collect_stopped_servers(struct plan *plan); /* fills plan->stopped_checks */
 /* Returns the open nodes on which a server of the VIP has stopped listening. */
 uint64_t plan_find_stopped_nodes(const struct plan *plan, int slot);
 /* Removes those nodes from able[] of each unit that has a better place. */
 void plan_exclude_stopped_nodes(struct plan *plan);
 /* Returns the cause of the move of a unit with PLAN_EARLY. */
 struct stored_cause plan_get_early_cause(const struct plan *plan, int unit);
+/* Bars each unit from the present owners of the VIPs that it must be apart from, until plan_bar_all(). */
+void plan_bar_from_present_owners(struct plan *plan);
+
+/* plan_ports.c */
+/* Why a failing port makes a unit leave its owner. */
+enum port_departure
+{
+    DEPARTURE_NONE,
+    DEPARTURE_FOR_CLIENTS, /* Clients try the port, and a move would keep the connections. */
+    DEPARTURE_UNDOES_MOVE, /* The port has failed since a planned move. */
+};
+void plan_collect_failing_ports(struct plan *plan); /* fills plan->has_failing_ports and plan->with_failing_port */
+/* Returns those of the nodes on which the fewest ports of the unit fail. */
+uint64_t plan_select_readiest(const struct plan *plan, int unit, uint64_t nodes);
+/* Returns those of the nodes on which no more of them fail than on the node `other`. */
+uint64_t plan_select_as_ready(const struct plan *plan, int unit, uint64_t nodes, int other);
+/* Returns the nodes that fail a port of the unit which its owner does not fail. */
+uint64_t plan_find_harmful_nodes(const struct plan *plan, int unit);
+enum port_departure plan_find_port_departure(const struct plan *plan, int unit);
+/* Takes units away from failing ports, and keeps planned moves from them. */
+void plan_follow_ports(struct plan *plan);
 
 /* plan.c */
 void plan_decide(const struct plan_input *input, struct plan_scratch *scratch, struct plan *ret); /* places every VIP */
@@ -143,6 +165,8 @@ int plan_best(const struct plan *plan, int unit, uint64_t nodes); /* steps 5 to 
 /* plan_provider.c */
 /* Returns whether the program of `attach` has failed on the VIP's owner for good. */
 bool plan_has_attach_failed(const struct vip *vip);
+/* Returns whether the node, which may be SLOT_NONE, could hold the unit if drains did not count. */
+bool plan_can_fall_back_to(const struct plan *plan, int unit, int node);
 /* Returns the node to which the unit must return, or on which it must stay, after a move has failed; or SLOT_NONE. */
 int plan_find_fallback_node(const struct plan *plan, int unit);
 

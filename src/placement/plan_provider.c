@@ -32,7 +32,7 @@ static bool may_try_another_node(const struct plan *plan, int unit, const struct
     return untried_nodes != 0;
 }
 
-static bool can_vips_fall_back_to_node(const struct plan *plan, int unit, int node)
+bool plan_can_fall_back_to(const struct plan *plan, int unit, int node)
 {
     if (node == SLOT_NONE || plan_in(plan->input->excluded, node)) {
         return false;
@@ -88,7 +88,7 @@ int plan_find_fallback_node(const struct plan *plan, int unit)
         const struct vip *vip = &plan->table->vips[slot];
         int node = choose_fallback_node(plan, unit, vip);
 
-        if (can_vips_fall_back_to_node(plan, unit, node)) {
+        if (plan_can_fall_back_to(plan, unit, node)) {
             return node;
         }
         if (stays_for_retry(plan, unit, vip)) {

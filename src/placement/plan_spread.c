@@ -415,11 +415,30 @@ static bool specials(struct plan *plan, unsigned *left)
     return moved;
 }
 
+/* Even loads are no reason for a unit to go where more of its ports fail. */
+static void exclude_failing_ports(struct plan *plan, int unit)
+{
+    uint64_t *able = &plan->scratch->able[unit];
+    int target = plan->scratch->target[unit], home = plan_home(plan, unit);
+
+    if (!plan_in(*able, target)) {
+        return;
+    }
+    uint64_t ready = plan_select_as_ready(plan, unit, *able, target);
+    if (home != SLOT_NONE) {
+        ready = (ready & ~plan_find_harmful_nodes(plan, unit)) | 1ull << home | 1ull << target;
+    }
+    *able = ready;
+}
+
 /* A VIP that is sent on and on may come to nodes that it prefers more, and must still find back: so what it may go to is
  * settled before the first step. */
 static void settle_choice(struct plan *plan)
 {
     FOR_PLANNED(slot, plan) {
+        if (plan->has_failing_ports && (plan->scratch->aux[slot] & PLAN_UNIT) != 0) {
+            exclude_failing_ports(plan, slot);
+        }
         if (plan->input->unsteady != 0 && (plan->scratch->aux[slot] & PLAN_UNIT) != 0 && is_settled(plan, slot)) {
             plan->scratch->able[slot] = ripe(plan, slot, plan->scratch->able[slot]);
         }

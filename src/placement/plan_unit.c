@@ -97,7 +97,8 @@ static bool is_plain(const struct plan *plan, int slot)
     return (plan->scratch->aux[slot] & (PLAN_ACTIVE | PLAN_FIXED)) == PLAN_ACTIVE &&
            plan_in(plan->scratch->able[slot], vip->owner) && vip_fails_at(vip) == 0 && vip->group == SLOT_NONE &&
            own->n_apart == 0 && own->n_prefers == 0 && own->pinned == SLOT_NONE && plan_was_on(plan, slot) == SLOT_NONE &&
-           plan_find_link_holders(plan, slot) == 0 && plan_find_stopped_nodes(plan, slot) == 0;
+           plan_find_link_holders(plan, slot) == 0 && plan_find_stopped_nodes(plan, slot) == 0 &&
+           plan_find_port_departure(plan, slot) == DEPARTURE_NONE;
 }
 
 /* Another VIP must be apart from it. */
@@ -196,24 +197,25 @@ int32_t plan_weight(const struct plan *plan, int unit, int node)
     return weight - plan_lowered(plan, unit, node);
 }
 
-/* A group that is scattered gathers where it is preferred among the nodes that have a part of it, else where most of it
+/* A group that is scattered gathers on one of the nodes that have a part of it: where the fewest ports fail, else where it is preferred, else where most of it
  * is. */
 static int group_home(const struct plan *plan, int unit)
 {
     uint32_t there[NODES_MAX] = {0};
     int32_t best_weight = 0;
     int best = SLOT_NONE;
+    uint64_t owners = 0;
 
     FOR_UNIT(vip, plan, unit) {
         if (plan_in(plan->scratch->able[unit], plan->table->vips[vip].owner)) {
             there[plan->table->vips[vip].owner]++;
+            owners |= 1ull << plan->table->vips[vip].owner;
         }
     }
-    for (int node = 0; node < NODES_MAX; node++) {
-        int32_t weight = there[node] > 0 ? plan_weight(plan, unit, node) : 0;
+    FOR_BITS(node, plan_select_readiest(plan, unit, owners)) {
+        int32_t weight = plan_weight(plan, unit, node);
 
-        if (there[node] > 0 && (best == SLOT_NONE || weight > best_weight ||
-                                (weight == best_weight && there[node] > there[best]))) {
+        if (best == SLOT_NONE || weight > best_weight || (weight == best_weight && there[node] > there[best])) {
             best = node;
             best_weight = weight;
         }

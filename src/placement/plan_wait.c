@@ -68,7 +68,7 @@ bool plan_awaits(const struct plan *plan, int unit, int node)
 {
     uint64_t others = plan->open & ~plan->scratch->able[unit] & ~plan_forbidden(plan, unit);
 
-    FOR_BITS(other, others) {
+    FOR_BITS(other, plan_select_as_ready(plan, unit, others, node)) {
         if (is_better(plan, unit, other, node) && may_pass(plan, unit, other)) {
             return true;
         }

@@ -263,7 +263,7 @@ struct command
     uint32_t answer_size; /* bytes that the table keeps for who asks for the request again; since format 2 */
     const void *answer;
     enum probe_rule probe_rule; /* of COMMAND_VIP_ADD, COMMAND_VIP_SET and COMMAND_APPLY */
-    bool is_forced; /* The client gave --force. Those three commands and COMMAND_VIP_DELETE store it since format 9, and COMMAND_DRAIN since 11. */
+    bool is_forced; /* The client gave --force. Those three commands and COMMAND_VIP_DELETE store it since format 9, and a drain or a removal since 11. */
     union {
         struct
         {

@@ -563,7 +563,7 @@ const struct condition_type CONDITION_TYPES[] = {
     },
     [CONDITION_AWAITING_CLIENTS] = {
         .code = "moving",
-        .in[VIEW_WAIT] = {"{vip} is held by {node}, but no client has had an answer there yet"},
+        .in[VIEW_WAIT] = {"{vip} is held by {node}, but it is not known yet whether its ports work there"},
     },
     [CONDITION_AWAITING_UNIT_STOP] = {
         .code = "moving",
@@ -700,7 +700,9 @@ const struct condition_type CONDITION_TYPES[] = {
     },
     [CONDITION_PORT_DEAD] = {
         .code = "clients-refused",
-        .in[VIEW_MOVE] = {"the server on {node} stopped listening, and clients were refused"},
+        /** VIEW_PLACEMENT: A port that the VIP's clients use fails on the node. */
+        .in[VIEW_PLACEMENT] = {"a port that clients use fails there", .code = "port-failing"},
+        .in[VIEW_MOVE] = {"a port that clients use failed on {node}"},
         .in[VIEW_SERVING] = {"its clients get no answer on {node} at {detail}",
                              .code = "vip-not-serving"},
         .problem = {.command = "ss -tulnp  # on {node}"},
@@ -718,8 +720,8 @@ const struct condition_type CONDITION_TYPES[] = {
         /** VIEW_PLACEMENT: After a planned move to the node, the VIP's clients [got no answer](../configure/health.md#without-a-check). */
         .in[VIEW_PLACEMENT] = {"its clients got no answer there"},
         .in[VIEW_WAIT] = {"{vip} is held by {node}, but its clients get no answer there"},
-        /** VIEW_MOVE: A planned move of the VIP was undone, because its clients got no answer on the new node. */
-        .in[VIEW_MOVE] = {"its clients got no answer on {node}"},
+        /** VIEW_MOVE: A planned move of the VIP was undone, because one of its ports failed on the new node. */
+        .in[VIEW_MOVE] = {"a port failed on {node} right after the move there"},
         .in[VIEW_SERVING] = {"its clients have had no answer since it moved to {node}; check the server and the firewall there",
                              .code = "vip-not-serving"},
         .problem = {.command = "ss -tulnp  # on {node}"},

@@ -59,7 +59,7 @@ void table_recover(struct table *table, uint64_t index, uint64_t self, uint64_t 
     memset(&table->pair, 0, sizeof table->pair);
     struct node *node = &table->nodes[slot];
     node->listed = true;
-    node->removing = node->draining = node->leaving = false;
+    node->removing = node->draining = node->is_drain_forced = node->leaving = false;
     node->removal_index = 0;
     node->drained_ms = 0;
     memset(node->drained_by, 0, sizeof node->drained_by);

@@ -93,7 +93,8 @@ static FIELDS(NODE_SET,
 
 static FIELDS(NODE_REMOVE,
     NODE(command, node_remove.node),
-    UINT(command, node_remove.id));
+    UINT(command, node_remove.id),
+    BOOL(command, is_forced, .since = READINESS_FORMAT));
 
 static FIELDS(VOTERS,
     UINT(command, voters.index),

@@ -15,6 +15,7 @@
 #include "api/service/service_change.h"
 #include "document/cluster_document.h"
 #include "table/vip/first_probe.h"
+#include "table/vip/port_moves.h"
 #include "table/object_command.h"
 #include "table/vip/fallback.h"
 #include "wire/value.h"
@@ -117,7 +118,9 @@ static bool is_noop_command(const struct table *table, const struct command *com
                table->vips[command->vip_set.vip].settings.enabled == command->vip_set.spec.settings.enabled;
     }
     if (command->type == COMMAND_DRAIN) {
-        return table->nodes[command->drain.node].draining == command->drain.on &&
+        bool adds_force = command->drain.on && port_moves_forces_drain(table, command->drain.node, command);
+
+        return table->nodes[command->drain.node].draining == command->drain.on && !adds_force &&
                !fallback_does_repeated_drain_retry(table, command->drain.node);
     }
     if (command->type == COMMAND_SERVICE_DRAIN) {
@@ -131,7 +134,8 @@ static bool is_noop_command(const struct table *table, const struct command *com
         return command->pause.n_vips == 0;
     }
     if (command->type == COMMAND_NODE_REMOVE) {
-        return table->nodes[command->node_remove.node].removing;
+        return table->nodes[command->node_remove.node].removing &&
+               !port_moves_forces_drain(table, command->node_remove.node, command);
     }
     if (command->type == COMMAND_NODE_SET) {
         return command_node_is_so(&table->nodes[command->node_set.node], command);

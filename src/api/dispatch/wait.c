@@ -23,9 +23,12 @@
 #include "api/vip/provider.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
+#include "ownership/holder/trial.h"
 #include "ownership/standing/vip_conditions.h"
 #include "ownership/view/conditions.h"
+#include "placement/plan.h"
 #include "table/vip/fallback.h"
+#include "table/vip/port_moves.h"
 #include "table/vip/provider.h"
 #include "table/vip/units.h"
 #include "table/zone.h"
@@ -271,7 +274,7 @@ static bool node_settled(const struct api_view *view, const struct value *args, 
         return false;
     }
     FOR_VIPS(slot, vip, view->table) {
-        if ((vip->prev == node || fallback_get_trial_origin(vip) == node) && !vip_settled(view, slot, SLOT_NONE, why)) {
+        if ((vip->prev == node || trial_get_origin(view->core, slot) == node) && !vip_settled(view, slot, SLOT_NONE, why)) {
             return false;
         }
     }
@@ -410,6 +413,54 @@ static const struct vip *find_failed_unit_move(const struct api_view *view, cons
     return NULL;
 }
 
+/* Writes why the move of a VIP since the entry `index` has failed at a port. Returns false if it has not, or if the VIP is about to return. */
+static bool describe_failed_move(const struct api_view *view, int slot, uint64_t index, char why[WHY_SIZE])
+{
+    const struct table *table = view->table;
+    const struct vip *vip = &table->vips[slot];
+    bool has_moved_on = vip->reason == REASON_HEALTH && vip->cause.kind == CONDITION_CLIENTS_UNANSWERED && vip->prev != SLOT_NONE;
+    int target = has_moved_on ? vip->prev : vip->owner, other = has_moved_on ? vip->owner : port_moves_get_origin(vip);
+    char failure[256];
+
+    if (vip->moved < index || other == SLOT_NONE || trial_awaits_clients(view->core, slot) || !core_vip_settled(view->core, slot, view->now)) {
+        return false;
+    }
+    const struct learnt_port *port = port_moves_find_harmed_port(table, slot, other, target);
+    if (port == nullptr || !(has_moved_on || port->fails_since_arrival)) {
+        return false;
+    }
+    snprintf(why, WHY_SIZE, "%s; the VIP is on %.63s", port_moves_describe_failure(table, port, target, failure, sizeof failure), table->nodes[vip->owner].name);
+    return true;
+}
+
+/* Writes why a failing port has thwarted the awaited move or drain. Returns false if none has. A drain may end on any node that works. */
+static bool describe_port_failure(const struct api_view *view, const struct value *args, char why[WHY_SIZE])
+{
+    const struct table *table = view->table;
+    const char *until = value_get_string(args, "until", "");
+    uint64_t index = value_get_uint(args, "index", 0);
+
+    if (view->local || table->applied < index || !plan_has_failing_ports(table)) {
+        return false;
+    }
+    FOR_ITEMS(item, streq(until, "vip.move") && index != 0 ? value_get(args, "vips") : NULL) {
+        int slot = api_find_vip_slot(table, value_as_string(item, ""));
+        if (slot != SLOT_NONE && describe_failed_move(view, slot, index, why)) {
+            return true;
+        }
+    }
+    int node = table_node_find(table, value_get_string(args, "node", ""));
+    if (node == SLOT_NONE || !(streq(until, "drain") || streq(until, "node.remove"))) {
+        return false;
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (index != 0 && vip->prev == node && port_moves_get_origin(vip) == node && describe_failed_move(view, slot, index, why)) {
+            return true;
+        }
+    }
+    return port_moves_describe_stuck_drain(table, node, why, WHY_SIZE);
+}
+
 bool api_awaits_removal(const struct table *table, const struct control_request *request, uint64_t id)
 {
     int slot = table_node_find(table, value_get_string(request->args, "node", ""));
@@ -478,6 +529,9 @@ struct value *api_show_wait_state(const struct api_call *call)
     if (undone != NULL) {
         return value_fill(call->arena, result, "settled %d, why %s, cause %s, given_up %d", false,
                           fallback_describe_unit_failures(call->table, undone, why, sizeof why), api_wait_cause_to_string(WAIT_CAUSE_UNIT_MOVE_FAILED), true);
+    }
+    if (describe_port_failure(call->view, call->request->args, why)) {
+        return value_fill(call->arena, result, "settled %d, why %s, cause %s, given_up %d", false, why, api_wait_cause_to_string(WAIT_CAUSE_UNIT_MOVE_FAILED), true);
     }
     enum wait_cause cause;
     bool done = settled(call->view, call->request, why, &cause);

@@ -142,8 +142,7 @@ const char *api_wait_cause_to_string(enum wait_cause cause)
         /** The program of `--attach` failed to move a VIP, or did not confirm the move. */
         return "provider-move-failed";
     case WAIT_CAUSE_UNIT_MOVE_FAILED:
-        /** A VIP stays on its node, because its unit fails on the target of the move, or its clients get no
-         * answer there. */
+        /** A VIP stays on its node, because its unit or one of its ports fails on the target of the move. */
         return "unit-move-failed";
     case WAIT_CAUSE_NOT_SERVED:
         /** A VIP or service that was served before the change is not, or has not been checked since. */

@@ -371,6 +371,9 @@ static bool apply_rules(struct review *review)
     if (!review_nodes_of_changed_services(review) || !review_clients_of_services(review)) {
         return false;
     }
+    if (!review_readiness(review)) {
+        return false;
+    }
     review_bgp_settings(review);
     return review_drain(review) && review_removal(review) && review_arbiter(review) &&
            review_exclusive_vips_of_pair(review) && review_notifications(review);

@@ -90,6 +90,9 @@ bool review_ports_of_vip(struct review *review, const struct vip_change *vip);
 /* Warns if a drain may move a service to a node that reaches none of its backends. */
 bool review_drain(struct review *review);
 
+/* Objects if a VIP would move to a node that fails a port which does not fail now. */
+bool review_readiness(struct review *review);
+
 /* Warns if the VIP is moved by hand to such a node. */
 bool review_move_of_vip(struct review *review, const struct vip_change *vip);
 

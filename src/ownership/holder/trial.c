@@ -4,6 +4,7 @@
 
 #include "ownership/holder/holder_private.h"
 #include "table/vip/fallback.h"
+#include "table/vip/port_moves.h"
 #include "table/vip/provider.h"
 
 void trial_handle_event(struct core *core, const struct event *event)
@@ -19,19 +20,20 @@ void trial_handle_event(struct core *core, const struct event *event)
 bool trial_awaits_clients(const struct core *core, int slot)
 {
     const struct vip *vip = &core->table->vips[slot];
+    int origin = port_moves_get_origin(vip);
 
-    if (vip->owner == SLOT_NONE || !reason_is_planned(vip->reason)) {
+    if (origin == SLOT_NONE) {
         return false;
     }
     uint64_t index =
         vip->owner == core->slot ? core->trial_index : core->hearing[vip->owner].last.trial_index;
-    bool is_open = (index != 0 && vip->moved >= index) || vip->obstacles.refusal.kind == REFUSAL_CLIENTS;
-    return is_open && provider_can_fall_back_to(core->table, vip->prev, vip);
+    bool is_open = (index != 0 && vip->moved >= index) || port_moves_has_move_failed(core->table, slot);
+    return is_open && provider_can_fall_back_to(core->table, origin, vip);
 }
 
 int trial_get_origin(const struct core *core, int slot)
 {
     const struct vip *vip = &core->table->vips[slot];
 
-    return trial_awaits_clients(core, slot) ? vip->prev : fallback_get_trial_origin(vip);
+    return trial_awaits_clients(core, slot) ? port_moves_get_origin(vip) : fallback_get_trial_origin(vip);
 }

@@ -9,7 +9,7 @@
 /* Handles EV_TRIAL. */
 void trial_handle_event(struct core *core, const struct event *event);
 
-/* Returns whether the VIP in `slot` may still return to its previous owner, because of its clients. */
+/* Returns whether the VIP in `slot` may still return to the origin of its move, because of its ports. */
 bool trial_awaits_clients(const struct core *core, int slot);
 
 /* Returns the node that the VIP in `slot` has left by a move which is on trial, or SLOT_NONE. */

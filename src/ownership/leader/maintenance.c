@@ -16,6 +16,7 @@
 #include "ownership/standing/departure.h"
 #include "table/vip/fallback.h"
 #include "table/managed.h"
+#include "table/vip/port_moves.h"
 #include "table/vip/provider.h"
 #include "table/service/resting.h"
 #include "table/role.h"
@@ -141,6 +142,31 @@ static int find_stranded_vip(const struct core *core, int node, time_ns now, str
     return SLOT_NONE;
 }
 
+/* Returns whether the node's turn would move a VIP to a node that fails a port which does not fail now. */
+static bool would_harm_port(const struct core *core, int node, time_ns now, struct plan_scratch *scratch, struct move *moves, char ret_why[192])
+{
+    struct plan_input input;
+    char failure[192];
+
+    if (!plan_has_failing_ports(core->table)) {
+        return false;
+    }
+    overview_plan_input(core, now, &input);
+    input.unsettled = NULL;
+    input.drained = 1ull << node;
+    uint32_t n_moves = plan_moves(&input, scratch, moves, VIPS_MAX);
+    FOR_FIRST(move, moves, n_moves) {
+        const struct port_harm harm = plan_find_port_harm(core->table, move);
+
+        if (harm.port != nullptr && core->table->vips[move->vip].owner == node) {
+            snprintf(ret_why, 192, "draining %.30s is unsafe, because %.130s", core->table->nodes[node].name,
+                     port_moves_describe_failure(core->table, harm.port, harm.node, failure, sizeof failure));
+            return true;
+        }
+    }
+    return false;
+}
+
 bool core_maintenance_unsafe(const struct core *core, int node, time_ns now, struct plan_scratch *scratch, struct move *moves,
                              char ret_why[192])
 {
@@ -162,7 +188,7 @@ bool core_maintenance_unsafe(const struct core *core, int node, time_ns now, str
         snprintf(ret_why, 192, "draining %.60s would leave VIP %.60s without a node", core->table->nodes[node].name,
                  core->table->vips[vip].name);
     }
-    return vip != SLOT_NONE;
+    return vip != SLOT_NONE || would_harm_port(core, node, now, scratch, moves, ret_why);
 }
 
 int core_maintenance_planned(const struct core *core, int n)
@@ -562,7 +588,7 @@ static bool propose_verdict(struct core *core, time_ns now, struct actions *acti
         if (now < core->lead.maintenance.since + core->table->maintenance.return_ms * MS) {
             return false;
         }
-        TEXT_COPY(why, "the units of a VIP have not started in time after the last node's turn");
+        TEXT_COPY(why, "a VIP was not known to work in time after the last node's turn");
     }
     struct maintenance_command *verdict = command(core, MAINTENANCE_STOP);
     TEXT_COPY(verdict->why, why);
@@ -598,7 +624,9 @@ static bool begin_next(struct core *core, time_ns now, struct actions *actions)
     if (core->lead.maintenance.refused == 0) {
         core->lead.maintenance.refused = now;
     }
-    if (now < core->lead.maintenance.refused + PATIENCE) {
+    /* A server on the previous node may still be starting, and only its ports show that. */
+    time_ns patience = plan_has_failing_ports(core->table) ? MAX(PATIENCE, m->return_ms * MS) : PATIENCE;
+    if (now < core->lead.maintenance.refused + patience) {
         return false;
     }
     return stop_before_step(core, at, why, actions);
@@ -670,6 +698,9 @@ static bool lead_draining(struct core *core, int at, time_ns now, struct actions
     if (stuck != NULL && !m->force) {
         return enter(core, at, STEP_FAILED, fallback_describe_unit_failures(core->table, stuck, why, sizeof why), actions);
     }
+    if (!m->force && port_moves_describe_stuck_drain(core->table, node, why, sizeof why)) {
+        return enter(core, at, STEP_FAILED, why, actions);
+    }
     if (!is_late(core, m->drain_ms, now, actions)) {
         return false;
     }
@@ -682,7 +713,7 @@ static bool lead_draining(struct core *core, int at, time_ns now, struct actions
     if (owns > 0) {
         TEXT_PRINT(why, "the node was not drained in time: it still owns %u %s", owns, owns == 1 ? "VIP" : "VIPs");
     } else if (is_any_move_on_trial(core)) {
-        TEXT_COPY(why, "the node was not drained in time: the units of a VIP do not run on its new owner yet");
+        TEXT_COPY(why, "the node was not drained in time: a VIP is not known to work on its new owner yet");
     } else {
         TEXT_COPY(why, "the node was not drained in time: it is still releasing its VIPs, or is still the leader");
     }

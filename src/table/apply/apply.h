@@ -62,6 +62,8 @@ void apply_mark_scope_changed(const struct apply *apply, const struct change_sco
 void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enum reason reason);
 /* Since when the node is drained, and by whom, once its `draining` is set. */
 void apply_record_drain_time_and_user(const struct apply *apply, struct node *node);
+/* Records the --force of a command that drains or removes the node. */
+void apply_record_forced_drain(const struct apply *apply, int node);
 
 /* apply_node.c */
 void apply_found(const struct apply *apply);

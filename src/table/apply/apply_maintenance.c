@@ -97,6 +97,7 @@ static void set_draining(const struct apply *apply, struct node *node, bool on)
     }
     if (node->draining != on && !node->removing) {
         node->draining = on;
+        node->is_drain_forced = apply->table->maintenance.force && apply->table->format >= READINESS_FORMAT;
         apply_record_drain_time_and_user(apply, node);
         apply_add_history_event(apply, on ? HISTORY_DRAIN : HISTORY_UNDRAIN, REASON_DRAIN, SLOT_NONE,
                       (int)(node - apply->table->nodes), node->name);

@@ -380,6 +380,9 @@ void apply_drain(const struct apply *apply)
         fallback_apply_drain(apply->table, slot);
         apply_mark_table_changed(apply);
     }
+    if (on) {
+        apply_record_forced_drain(apply, slot);
+    }
     if (node->draining != on) {
         node->draining = on;
         apply_record_drain_time_and_user(apply, node);

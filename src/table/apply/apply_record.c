@@ -8,6 +8,7 @@
 #include "table/vip/fallback.h"
 #include "table/vip/first_probe.h"
 #include "table/format.h"
+#include "table/vip/port_moves.h"
 #include "table/vip/provider.h"
 #include "table/vip/readiness.h"
 
@@ -246,6 +247,7 @@ void apply_set_vip_owner(const struct apply *apply, struct vip *vip, int to, enu
     }
     provider_apply_move(apply->table, vip, from, had_obstacle);
     fallback_apply_move(apply->table, vip, from);
+    port_moves_apply_move(apply->table, vip, from);
     readiness_apply_move(apply->table, (int)(vip - apply->table->vips));
     vip->silence = 0;
     apply_mark_table_changed(apply);
@@ -255,6 +257,7 @@ void apply_record_drain_time_and_user(const struct apply *apply, struct node *no
 {
     bool should_record = node->draining && apply->table->format >= HISTORY_DETAILS_FORMAT;
 
+    node->is_drain_forced &= node->draining;
     node->drained_ms = should_record ? apply->command->at_ms : 0;
     memset(node->drained_by, 0, sizeof node->drained_by);
     memset(node->drained_by_sudo_user, 0, sizeof node->drained_by_sudo_user);
@@ -262,5 +265,13 @@ void apply_record_drain_time_and_user(const struct apply *apply, struct node *no
         memcpy(node->drained_by, apply->command->who,
                strnlen(apply->command->who, sizeof node->drained_by - 1));
         TEXT_COPY(node->drained_by_sudo_user, apply->command->sudo_user);
+    }
+}
+
+void apply_record_forced_drain(const struct apply *apply, int node)
+{
+    if (port_moves_forces_drain(apply->table, node, apply->command)) {
+        apply->table->nodes[node].is_drain_forced = true;
+        apply_mark_table_changed(apply);
     }
 }

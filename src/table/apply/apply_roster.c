@@ -284,6 +284,7 @@ void apply_node_remove(const struct apply *apply)
         return;
     }
     struct node *node = &apply->table->nodes[slot];
+    apply_record_forced_drain(apply, slot);
     if (!node->removing) {
         if (!node->draining) {
             fallback_apply_drain(apply->table, slot);

@@ -47,6 +47,7 @@ static void assign(const struct apply *apply, struct vip *vip, const struct vip_
         apply_forget_refusal(vip, UINT64_MAX);
     }
     if ((set & VIP_SET_PINNED) != 0) {
+        vip->is_pin_forced = apply->command->is_forced && settings->pinned != SLOT_NONE && apply->table->format >= READINESS_FORMAT;
         apply_forget_refusal(vip, settings->pinned == SLOT_NONE ? 0 : 1ull << settings->pinned); /* it shall try again */
         if (settings->pinned != SLOT_NONE && role_bar_lift(apply->table, vip, settings->pinned)) {
             apply_mark_table_changed(apply);
@@ -265,6 +266,7 @@ static void pin_group(const struct apply *apply, int slot, int node)
             apply_forget_refusal(vip, 1ull << node);
         }
         vip->settings.pinned = SLOT_NONE;
+        vip->is_pin_forced = false;
         if (pinned != SLOT_NONE || failed != vip_fails_at(vip)) {
             apply_mark_table_changed(apply);
         }

@@ -23,7 +23,8 @@ uint64_t early_move_get_checks(const struct table *table, const struct vip *vip)
 
 bool early_move_has_cause(enum condition_kind cause)
 {
-    return cause == CONDITION_CLIENTS_REFUSED || cause == CONDITION_PORT_DEAD;
+    return cause == CONDITION_CLIENTS_REFUSED || cause == CONDITION_PORT_DEAD ||
+           cause == CONDITION_CLIENTS_UNANSWERED;
 }
 
 bool early_move_was_last(const struct vip *vip)

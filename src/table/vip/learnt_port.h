@@ -49,8 +49,10 @@ enum port_fact : uint8_t
     PORT_FACT_SOCKET = 4,
     PORT_FACT_SOCKET_ON_STANDBY = 8,
     PORT_FACT_WILDCARD_SOCKET = 16, /* The holder's socket is bound to all addresses. */
+    PORT_FACT_NAT_ROUTER =
+        32, /* The holder translates connections from the VIP's subnet to other networks. */
 };
-constexpr uint8_t PORT_FACTS_ALL = 31;
+constexpr uint8_t PORT_FACTS_ALL = 63;
 
 struct learnt_port
 {

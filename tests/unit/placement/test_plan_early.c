@@ -54,32 +54,6 @@ static void a_group_leaves_together_with_the_cause(void **state)
     }
 }
 
-static void report_dead_port(int node)
-{
-    const struct dead_port port = {.moved = table.vips[0].moved, .number = 80};
-
-    table.nodes[node].faults.dead_ports = (struct dead_ports){.n = 1, .items = {port}};
-}
-
-static void a_dead_port_moves_a_vip_without_a_check_until_all_nodes_have_one(void **state)
-{
-    make_cluster(3);
-    input.stopped = NULL;
-    add_vip(NODE_A)->settings.checks = 0;
-    report_dead_port(NODE_A);
-    report_dead_port(NODE_B);
-    assert_int_equal(plan(), 1);
-    assert_move(0, 0, NODE_C, REASON_HEALTH);
-    assert_int_equal(moves[0].cause.kind, CONDITION_PORT_DEAD);
-
-    table.nodes[NODE_A].faults.dead_ports.items[0].moved++; /* The report is about another stay of the VIP. */
-    assert_int_equal(plan(), 0);
-
-    report_dead_port(NODE_A);
-    report_dead_port(NODE_C);
-    assert_int_equal(plan(), 0);
-}
-
 static void other_vips_stay(void **state)
 {
     make_cluster(2);
@@ -172,7 +146,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_group_leaves_together_with_the_cause),
-        cmocka_unit_test(a_dead_port_moves_a_vip_without_a_check_until_all_nodes_have_one),
         cmocka_unit_test(other_vips_stay),
         cmocka_unit_test(a_vip_stays_without_a_better_node),
         cmocka_unit_test(a_weighted_check_moves_a_vip_only_to_a_node_that_does_not_fail_it),

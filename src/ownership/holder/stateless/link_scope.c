@@ -8,13 +8,16 @@
 #include "table/vip/keeping.h"
 #include "table/vip/kind_change.h"
 #include "table/vip/preference.h"
+#include "table/vip/readiness.h"
 
 /* These are the parts of a place in the order of succession. The lowest bits break the ties. */
 #define ORDER_WITHOUT_VOTE (UINT32_C(1) << 7)
 #define ORDER_PREFERENCE_SHIFT 8
-#define ORDER_CROWDED (UINT32_C(1) << 31)
-_Static_assert((CHECKS_MAX + 1) * UINT16_MAX < ORDER_CROWDED >> ORDER_PREFERENCE_SHIFT,
-               "every preference fits");
+constexpr unsigned ORDER_PORTS_SHIFT = 32;
+constexpr unsigned ORDER_CHECKS_SHIFT = 48;
+constexpr uint64_t ORDER_CROWDED = UINT64_C(1) << 63;
+_Static_assert((CHECKS_MAX + 1) * UINT16_MAX < UINT32_MAX >> ORDER_PREFERENCE_SHIFT, "every preference fits");
+static_assert(LEARNT_PORTS_TOTAL_MAX <= UINT16_MAX, "the number of a group's failing ports fits");
 
 /* ---------------------------------------------------------------- The governed VIPs */
 
@@ -153,14 +156,17 @@ static void keep_off_owner(struct core *core, unsigned slot, unsigned other)
     }
 }
 
-static void add_preferences_to_group(struct core *core, const struct vip *vip)
+static void add_vip_to_group(struct core *core, unsigned slot)
 {
+    const struct vip *vip = &core->table->vips[slot];
     uint16_t *preferences = core->link.group_preferences[vip->group];
 
     FOR_BITS(node, core->link.servers) {
         uint16_t weight = preference_get_weight(core->table, vip, node);
 
         preferences[node] = MAX(preferences[node], weight);
+        core->link.group_failing_ports[vip->group][node] +=
+            (uint16_t)readiness_count_failing_ports(core->table, (int)slot, node);
     }
 }
 
@@ -174,14 +180,15 @@ static void prepare_orders(struct core *core)
         unsigned first = get_representative(core, slot);
 
         core->link.orders[slot] = (struct link_order){0};
-        core->link.orders[first].weighted_checks |= table_checks_of(table, vip) & ~table->required;
+        core->link.orders[first].checks |= table_checks_of(table, vip);
         if (vip->group == SLOT_NONE) {
             continue;
         }
         if (slot == first) {
             memset(core->link.group_preferences[vip->group], 0, sizeof core->link.group_preferences[0]);
+            memset(core->link.group_failing_ports[vip->group], 0, sizeof core->link.group_failing_ports[0]);
         }
-        add_preferences_to_group(core, vip);
+        add_vip_to_group(core, slot);
     }
     FOR_VIPS(slot, vip, table) {
         FOR_FIRST(other, vip->settings.apart, vip->settings.n_apart) {
@@ -197,12 +204,30 @@ static uint32_t get_dislike(const struct core *core, unsigned slot, int node)
     const struct vip *vip = &core->table->vips[slot];
     int32_t weight = vip->group == SLOT_NONE ? preference_get_weight(core->table, vip, node)
                                              : core->link.group_preferences[vip->group][node];
+    uint64_t weighted_checks = core->link.orders[slot].checks & ~core->table->required;
 
-    return (uint32_t)(UINT16_MAX - weight +
-                      preference_get_penalty(core->table, core->link.orders[slot].weighted_checks, node));
+    return (uint32_t)(UINT16_MAX - weight + preference_get_penalty(core->table, weighted_checks, node));
 }
 
-uint32_t link_scope_get_order(const struct core *core, unsigned vip, int node)
+/* Returns the part of the order that counts the node's failing required checks and its failing ports. */
+static uint64_t rank_failures(const struct core *core, unsigned slot, int node)
+{
+    const struct table *table = core->table;
+    int group = table->vips[slot].group;
+    uint64_t n_checks = 0;
+    uint64_t n_ports = group == SLOT_NONE ? readiness_count_failing_ports(table, (int)slot, node)
+                                          : core->link.group_failing_ports[group][node];
+
+    if (table->format < READINESS_FORMAT) {
+        return 0; /* Nodes of the previous version must come to the same order. */
+    }
+    FOR_BITS(check, core->link.orders[slot].checks & table->required) {
+        n_checks += in_set(table->checks[check].failing, node);
+    }
+    return n_checks << ORDER_CHECKS_SHIFT | n_ports << ORDER_PORTS_SHIFT;
+}
+
+uint64_t link_scope_get_order(const struct core *core, unsigned vip, int node)
 {
     const struct table *table = core->table;
     unsigned slot = get_representative(core, vip);
@@ -217,14 +242,14 @@ uint32_t link_scope_get_order(const struct core *core, unsigned vip, int node)
     }
     unsigned n_others = (unsigned)__builtin_popcountll(others);
     unsigned place = (unsigned)__builtin_popcountll(others & ((UINT64_C(1) << node) - 1));
-    uint32_t order = 1 + (place + n_others - slot % n_others) % n_others;
+    uint64_t order = 1 + (place + n_others - slot % n_others) % n_others;
     if (!in_set(table->voters, node)) {
         order |= ORDER_WITHOUT_VOTE;
     }
     if (in_set(core->link.orders[slot].crowded_nodes, node)) {
         order |= ORDER_CROWDED;
     }
-    return order | get_dislike(core, slot, node) << ORDER_PREFERENCE_SHIFT;
+    return order | rank_failures(core, slot, node) | get_dislike(core, slot, node) << ORDER_PREFERENCE_SHIFT;
 }
 
 /* ---------------------------------------------------------------- All of these */

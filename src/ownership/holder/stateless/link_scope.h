@@ -13,6 +13,6 @@ void link_scope_update(struct core *core);
  * the owner, then the nodes that satisfy `apart-from`, the preferred ones, and the voters. Ties are broken
  * differently for each VIP, so that the VIPs of a failed node spread out. All VIPs of a group have the same
  * order. */
-uint32_t link_scope_get_order(const struct core *core, unsigned vip, int node);
+uint64_t link_scope_get_order(const struct core *core, unsigned vip, int node);
 
 #endif
