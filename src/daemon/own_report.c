@@ -4,7 +4,6 @@
 
 #include "daemon/timer.h"
 #include "table/vip/blocked.h"
-#include "table/vip/dead_ports.h"
 
 struct own_report
 {
@@ -122,14 +121,6 @@ void own_report_set_blocked_vips(struct own_report *own, const struct blocked_vi
 {
     if (!blocked_vips_equal(&own->report.faults.blocked, blocked)) {
         own->report.faults.blocked = *blocked;
-        schedule_report_post(own);
-    }
-}
-
-void own_report_set_dead_ports(struct own_report *own, const struct dead_ports *dead)
-{
-    if (!dead_ports_equal(&own->report.faults.dead_ports, dead)) {
-        own->report.faults.dead_ports = *dead;
         schedule_report_post(own);
     }
 }

@@ -60,9 +60,6 @@ void own_report_set_services_fault(struct own_report *own, const char *reason);
 /* Records the VIPs whose units this node could not start. */
 void own_report_set_blocked_vips(struct own_report *own, const struct blocked_vips *blocked);
 
-/* Records the VIPs whose server on this node has stopped. */
-void own_report_set_dead_ports(struct own_report *own, const struct dead_ports *dead);
-
 /* Records whether this node's gateways reply. */
 void own_report_set_gateway_contact(struct own_report *own, enum gateway_contact contact);
 

@@ -8,7 +8,6 @@
 #include "ownership/holder/stateless/link_requests.h"
 #include "ownership/holder/stateless/link_sightings.h"
 #include "ownership/holder/successor.h"
-#include "ownership/holder/trial.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/lease/lease_request.h"
 #include "ownership/pair/pair.h"
@@ -316,9 +315,6 @@ static void dispatch(struct core *core, const struct event *event, struct action
         return;
     case EV_UNITS:
         units_handle_event(core, event);
-        return;
-    case EV_TRIAL:
-        trial_handle_event(core, event);
         return;
     case EV_ISOLATION:
         core->is_isolated = event->is_isolated;

@@ -45,7 +45,6 @@ enum event_type
     EV_ASKED,     /* what this node found out about VIPs that it asked as a client does */
     EV_HOOK,      /* a before-take or before-release hook has ended, whatever came of it; or the program of `attach` */
     EV_RESET,     /* the connections of a VIP have been reset, as far as they could be */
-    EV_TRIAL,     /* the trial of a planned move to this node has failed, or is over */
     EV_UNITS,     /* the state of the systemd units of a VIP has changed on this node */
     EV_ISOLATION, /* this node has lost both its quorum and the replies of its gateways, or has regained one */
     EV_ARBITER,   /* the result of ACT_ASK_ARBITER, or this node has taken over in another way */
@@ -219,11 +218,6 @@ struct event
             bool have_stopped; /* None of them runs, and none is about to be started. */
             bool have_failed;  /* One of them failed while it should run, and they have not recovered. */
         } units;
-        struct
-        {
-            uint16_t vip;
-            bool has_failed;
-        } trial;
         bool is_isolated;
         struct
         {

@@ -256,7 +256,8 @@ void plan_follow_ports(struct plan *plan)
     }
     plan_bar_from_present_owners(plan);
     FOR_PLANNED(slot, plan) {
-        bool is_open = (plan->scratch->aux[slot] & PLAN_UNIT) != 0 && plan->scratch->target[slot] == UNDECIDED;
+        bool is_open =
+            (plan->scratch->aux[slot] & PLAN_UNIT) != 0 && plan->scratch->target[slot] == UNDECIDED;
 
         if (is_open && has_failing_port(plan, slot)) {
             follow_ports_of_unit(plan, slot);

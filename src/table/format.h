@@ -32,6 +32,7 @@
  *   moves record whether they were forced, and a VIP has the origin of its planned move.
  * - The members of an outage, ordinary outages, and the gap of a failover (serving.md).
  * - The checks that fail only because of their hold-down, in heartbeats, `COMMAND_HEALTH` and checks.
+ * - Nothing is stored or reported for dead ports (table/stored/dead_ports.h).
  */
 
 #define OUTAGE_MEMBERS_FORMAT 11 /* An outage only counts its VIPs, and an ordinary one is not recorded. */

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "table/vip/blocked.h"
-#include "table/vip/dead_ports.h"
 #include "table/condition.h"
 #include "table/kernel_error.h"
 

@@ -10,6 +10,7 @@
 
 #include "table/format.h"
 #include "table/history_entry.h"
+#include "table/stored/dead_ports.h"
 
 #define NODE_FAULT_TEXT_SIZE 256
 
@@ -21,23 +22,6 @@ struct blocked_vips
 {
     uint16_t n;
     uint16_t slots[BLOCKED_VIPS_MAX];
-};
-
-#define DEAD_PORTS_MAX 128
-
-/* A port at which the server of a VIP has stopped, and clients are refused (table/vip/dead_ports.h). */
-struct dead_port
-{
-    uint64_t moved; /* the index of the move that had brought the VIP to the node */
-    uint16_t vip;   /* the slot */
-    uint16_t number;
-    bool is_udp;
-};
-
-struct dead_ports
-{
-    uint16_t n;
-    struct dead_port items[DEAD_PORTS_MAX];
 };
 
 /* Whether a node's gateways reply to its echo requests (daemon/reach/isolation.h). */

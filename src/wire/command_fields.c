@@ -64,7 +64,7 @@ static FIELDS(NODE_REPORT,
     TEXT(command, report.faults.services, .since = 6),
     LIST(command, report.faults.blocked.slots, report.faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS, .since = 7),
     UINT(command, report.yielded_ms, .since = 8),
-    LIST(command, report.faults.dead_ports.items, report.faults.dead_ports.n, DEAD_PORTS_MAX, DEAD_PORT_FIELDS, .since = 10),
+    LIST(command, report.faults.dead_ports.items, report.faults.dead_ports.n, DEAD_PORTS_MAX, DEAD_PORT_FIELDS, .since = 10, .until = 10),
     UINT_UPTO(command, report.faults.gateway, GATEWAY_CONTACT_LOST, .since = 10));
 
 static FIELDS(DRAIN,

@@ -90,7 +90,7 @@ static FIELDS(REPORT,
     TEXT(report, faults.services),
     LIST(report, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS),
     UINT(report, yielded_ms),
-    LIST(report, faults.dead_ports.items, faults.dead_ports.n, DEAD_PORTS_MAX, DEAD_PORT_FIELDS),
+    LIST(report, faults.dead_ports.items, faults.dead_ports.n, DEAD_PORTS_MAX, DEAD_PORT_FIELDS, .until = 10),
     UINT_UPTO(report, faults.gateway, GATEWAY_CONTACT_LOST));
 
 /* ---------------------------------------------------------------- the whole: behind the format's number */

@@ -144,7 +144,7 @@ FIELDS(SNAPSHOT_NODE,
     LIST(node, faults.blocked.slots, faults.blocked.n, BLOCKED_VIPS_MAX, VIP_SLOT_FIELDS, .since = 7),
     UINT(node, yielded_ms, .since = 8),
     UINT(node, removal_index, .since = 9),
-    LIST(node, faults.dead_ports.items, faults.dead_ports.n, DEAD_PORTS_MAX, DEAD_PORT_FIELDS, .since = 10),
+    LIST(node, faults.dead_ports.items, faults.dead_ports.n, DEAD_PORTS_MAX, DEAD_PORT_FIELDS, .since = 10, .until = 10),
     UINT_UPTO(node, faults.gateway, GATEWAY_CONTACT_LOST, .since = 10),
     BOOL(node, is_drain_forced, .since = READINESS_FORMAT));
 

@@ -7,16 +7,6 @@
 #include "table/vip/port_moves.h"
 #include "table/vip/provider.h"
 
-void trial_handle_event(struct core *core, const struct event *event)
-{
-    if (event->trial.has_failed) {
-        refusal_begin(core, event->trial.vip, (struct refusal){.kind = REFUSAL_CLIENTS}, event->now);
-    } else {
-        refusal_end(core, event->trial.vip, REFUSAL_CLIENTS);
-    }
-    core->due.vips = true;
-}
-
 bool trial_awaits_clients(const struct core *core, int slot)
 {
     const struct vip *vip = &core->table->vips[slot];

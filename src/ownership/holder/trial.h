@@ -1,13 +1,10 @@
 #ifndef VIPD_OWNERSHIP_HOLDER_TRIAL_H
 #define VIPD_OWNERSHIP_HOLDER_TRIAL_H
 
-/* A planned move is on trial until the VIP's units run on the new owner, or its clients get answers there
- * (docs/design/serving.md). The owner's daemon judges the clients, and the leader the units. */
+/* A planned move is on trial until the VIP's units run on the new owner, and its ports have a verdict there
+ * (docs/design/serving.md). The owner's daemon judges the ports, and the leader the units. */
 
 #include "ownership/core.h"
-
-/* Handles EV_TRIAL. */
-void trial_handle_event(struct core *core, const struct event *event);
 
 /* Returns whether the VIP in `slot` may still return to the origin of its move, because of its ports. */
 bool trial_awaits_clients(const struct core *core, int slot);

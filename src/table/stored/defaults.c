@@ -93,6 +93,9 @@ void defaults_switch_format(struct table *table, uint32_t format)
         /* No node that could rely on a long lease runs in this format. */
         table->long_lease = (struct long_lease){.phase = LONG_LEASE_NONE};
     }
+    if (format >= READINESS_FORMAT) {
+        dead_ports_drop(table);
+    }
     table->format = format;
     defaults_fill_missing(&table->settings, format);
 }

@@ -23,9 +23,6 @@ int fallback_find_node_to_return_to(const struct vip *vip)
     if (refusal == REFUSAL_ATTACH && vip->fallback_node == 0) {
         return provider_get_node(vip);
     }
-    if (refusal == REFUSAL_CLIENTS) {
-        return vip->prev;
-    }
     if (refusal == REFUSAL_ATTACH || refusal == REFUSAL_UNIT) {
         return fallback_get_trial_origin(vip);
     }

@@ -2,9 +2,8 @@
 #define VIPD_TABLE_VIP_FALLBACK_H
 
 /* A move that does not end in service is undone: the VIP falls back to the node on which it worked, even a
- * drained one. A move of a VIP with units is on trial until the leader has seen them run. Clients that get no
- * answer count like failed units. table/vip/provider.h knows where a VIP of a provider worked. See
- * docs/design/serving.md. */
+ * drained one. A move of a VIP with units is on trial until the leader has seen them run.
+ * table/vip/provider.h knows where a VIP of a provider worked. See docs/design/serving.md. */
 
 #include "table/table.h"
 

@@ -65,7 +65,7 @@ enum __attribute__((packed)) refusal_kind
     REFUSAL_KERNEL,  /* The kernel does not accept the address. */
     REFUSAL_ATTACH,  /* The attach program fails. */
     REFUSAL_UNIT,    /* A systemd unit of the VIP does not run. */
-    REFUSAL_CLIENTS, /* After a planned move, the clients get no answer. */
+    REFUSAL_CLIENTS, /* Only format 10 has it (table/stored/dead_ports.h). */
 };
 #define REFUSAL_KINDS_N 5
 ASSERT_ENUM_COUNT(refusal_kind, REFUSAL_KINDS_N);

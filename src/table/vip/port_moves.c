@@ -159,7 +159,8 @@ static int find_origin(const struct table *table, const struct vip *vip, int fro
 void port_moves_apply_move(struct table *table, struct vip *vip, int from)
 {
     bool follows_pin = vip->owner != SLOT_NONE && vip->owner == vip->settings.pinned;
-    bool is_forced_out = vip->reason == REASON_DRAIN && from != SLOT_NONE && table->nodes[from].is_drain_forced;
+    bool is_forced_out =
+        vip->reason == REASON_DRAIN && from != SLOT_NONE && table->nodes[from].is_drain_forced;
 
     if (table->format < READINESS_FORMAT) {
         return;

@@ -44,7 +44,8 @@ static void commit(struct command command)
 static void report(int node, struct port_update update)
 {
     update.moved = table.vips[update.vip].moved;
-    commit((struct command){.type = COMMAND_PORTS, .ports = {(int8_t)node, table.nodes[node].id, 1, &update}});
+    commit(
+        (struct command){.type = COMMAND_PORTS, .ports = {(int8_t)node, table.nodes[node].id, 1, &update}});
 }
 
 static void report_port(const struct situation *situation, uint16_t number, uint64_t failing)
@@ -93,7 +94,8 @@ static void give_orders(const struct situation *situation)
             .vip_set = {.name = "v0", .set = VIP_SET_PINNED, .spec.settings.pinned = (int8_t)node}});
     }
     FOR_BITS(node, situation->prefers) {
-        table.vips[0].settings.prefers[table.vips[0].settings.n_prefers++] = (struct prefer){(int8_t)node, 100};
+        table.vips[0].settings.prefers[table.vips[0].settings.n_prefers++] =
+            (struct prefer){(int8_t)node, 100};
     }
 }
 

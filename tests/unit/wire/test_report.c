@@ -133,10 +133,6 @@ static void test_largest(void **state)
             report.links[i].hops[k] = report.links[i].prefixes[k].addr;
         }
     }
-    report.faults.dead_ports.n = DEAD_PORTS_MAX;
-    FOR_ALL(port, report.faults.dead_ports.items) {
-        *port = (struct dead_port){.moved = UINT64_MAX, .vip = VIPS_MAX - 1, .number = UINT16_MAX, .is_udp = true};
-    }
     fill_conflicts(&report);
     check_round_trip(&report);
     assert_int_equal(report_encode(&report, FORMAT_LAST, bytes, sizeof bytes, &len), 0);
