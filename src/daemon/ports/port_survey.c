@@ -33,6 +33,7 @@ void port_survey_run(void *data)
 
         fence_set_learnt_port(survey->fence, &change->at, change->is_udp, change->is_learnt);
     }
+    nat_search_run(&survey->nat);
     survey->began_ms = daemon_now_ms();
     survey->has_failed = read_host(survey) < 0;
 }

@@ -3,6 +3,7 @@
 
 /* Reads this host's sockets and the packet fence's counts of clients, on a worker's thread. */
 
+#include "daemon/ports/nat_routing.h"
 #include "io/fence/ebpf/watched.h"
 #include "io/net/connections.h"
 #include "io/net/listeners.h"
@@ -24,6 +25,7 @@ struct port_survey
     size_t n_changes;
     struct addr *idle_vips; /* It lists their open connections. */
     size_t n_idle_vips;
+    struct nat_search nat; /* It has a result too. */
 
     /* The result */
     uint64_t began_ms;

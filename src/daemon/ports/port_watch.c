@@ -8,6 +8,7 @@
 #include "daemon/ports/port_updates.h"
 #include "daemon/ports/probe_service.h"
 #include "daemon/vip/probe_source.h"
+#include "table/vip/port_moves.h"
 #include "table/vip/units.h"
 
 constexpr uint64_t URGENT_INTERVAL_MS = 150;
@@ -16,6 +17,7 @@ constexpr uint64_t IDLE_INTERVAL_MS = CLIENT_REPORT_INTERVAL_MS - 100;
 constexpr uint64_t REPORT_INTERVAL_MS = 900;
 constexpr uint64_t RESEND_INTERVAL_MS = 400;
 constexpr unsigned COMMANDS_PER_SURVEY_MAX = 16;
+constexpr uint64_t NAT_SEARCH_INTERVAL_MS = 10000;
 constexpr uint64_t HOUR_MS = 3600ull * 1000;
 constexpr uint64_t UNUSED_MS = 24 * HOUR_MS;
 
@@ -37,6 +39,8 @@ struct port_watch
     uint64_t judged_index;   /* the last log entry that had been applied at the last judgement */
     uint64_t followed_index; /* the same for `trial_index` */
     uint64_t trial_index;
+    uint64_t nat_searched_ms;
+    bool is_nat_router; /* as of that search */
 };
 
 /* What the ports of one VIP share in a judgement. */
@@ -222,6 +226,17 @@ static bool is_retired(const struct table *table, const struct learnt_port *port
     return true;
 }
 
+/* Before its first search, a restarted daemon keeps what the table says of NAT. */
+static uint8_t collect_facts(const struct port_watch *watch, const struct tracked_port *tracked)
+{
+    if (watch->nat_searched_ms == 0) {
+        return tracked->facts;
+    }
+    bool is_router = watch->is_nat_router && port_sign_get_state(tracked->sign) == PORT_FAILS;
+    return (uint8_t)(is_router ? tracked->facts | PORT_FACT_NAT_ROUTER
+                               : tracked->facts & ~PORT_FACT_NAT_ROUTER);
+}
+
 static void report_port(struct judgement *judgement, struct port_entry *entry)
 {
     const struct table *table = judgement->watch->context->table;
@@ -239,7 +254,7 @@ static void report_port(struct judgement *judgement, struct port_entry *entry)
                                        .number = entry->at.port,
                                        .is_udp = entry->is_udp,
                                        .sign = tracked->sign,
-                                       .facts = tracked->facts,
+                                       .facts = collect_facts(judgement->watch, tracked),
                                        .impact = entry->impact,
                                        .fails_since_arrival = tracked->tenure.fails_since_arrival,
                                        .is_forgotten = now_ms >= entry->used_ms + UNUSED_MS ||
@@ -275,7 +290,7 @@ static void schedule_for_port(struct port_watch *watch, const struct port_entry 
     const struct tracked_port *tracked = &entry->tracked;
     const struct vip *vip = &watch->context->table->vips[entry->slot];
 
-    if (entry->is_learnt && tracked_port_is_on_trial(tracked) && reason_is_planned(vip->reason)) {
+    if (entry->is_learnt && tracked_port_is_on_trial(tracked) && port_moves_get_origin(vip) != SLOT_NONE) {
         watch->trial_index = watch->trial_index != 0 ? MIN(watch->trial_index, vip->moved) : vip->moved;
         hurry(watch, URGENT_INTERVAL_MS);
     }
@@ -369,6 +384,10 @@ static void use_survey(void *ud)
     struct port_watch *watch = ud;
     int self = context_own_slot(watch->context);
 
+    if (watch->survey.nat.n_subnets > 0) {
+        watch->nat_searched_ms = watch->survey.began_ms;
+        watch->is_nat_router = watch->survey.nat.is_router;
+    }
     if (watch->survey.has_failed || self == SLOT_NONE) {
         hurry(watch, IDLE_INTERVAL_MS);
         watch->trial_index = 0;
@@ -396,6 +415,23 @@ static void list_idle_vips(struct port_watch *watch, uint64_t now_ms)
             HEAP_GROW(survey->idle_vips, survey->n_idle_vips)) {
             survey->idle_vips[survey->n_idle_vips] = entry->at.addr;
             survey->n_idle_vips++;
+        }
+    }
+}
+
+/* Reading conntrack is slow on a router, so it waits until a port of a stateless VIP seems to fail here. */
+static void list_subnets_of_failing_vips(struct port_watch *watch, uint64_t now_ms)
+{
+    if (watch->nat_searched_ms != 0 && now_ms < watch->nat_searched_ms + NAT_SEARCH_INTERVAL_MS) {
+        return;
+    }
+    FOR_FIRST(place, watch->list.entries, watch->list.n) {
+        const struct tracked_port *tracked = &(*place)->tracked;
+        const struct vip *vip = &watch->context->table->vips[(*place)->slot];
+
+        if (tracked->role == PORT_ROLE_HOLDER && tracked->tenure.pending_state == PORT_FAILS &&
+            vip->settings.stateless) {
+            nat_search_add_subnet(&watch->survey.nat, &vip->address);
         }
     }
 }
@@ -428,6 +464,7 @@ void port_watch_poll(struct port_watch *watch)
     watch->list.changes = nullptr;
     watch->list.n_changes = 0;
     list_idle_vips(watch, now_ms);
+    list_subnets_of_failing_vips(watch, now_ms);
     watch->job =
         (struct job){.work = port_survey_run, .data = &watch->survey, .done = use_survey, .ud = watch};
     worker_queue(context->workers[WORKER_TABLES], &watch->job);
@@ -445,7 +482,7 @@ uint64_t port_watch_get_trial_index(struct port_watch *watch)
         const struct vip *vip = &table->vips[port->vip];
         bool is_earlier = watch->trial_index == 0 || vip->moved < watch->trial_index;
 
-        if (vip->moved > watch->judged_index && is_earlier && reason_is_planned(vip->reason) &&
+        if (vip->moved > watch->judged_index && is_earlier && port_moves_get_origin(vip) != SLOT_NONE &&
             context_owns_vip(watch->context, vip)) {
             watch->trial_index = vip->moved;
         }

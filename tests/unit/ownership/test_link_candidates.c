@@ -228,6 +228,7 @@ struct order_row
     uint16_t group_weights[NODES_N];
     uint64_t failing_nodes; /* A check of the weight 60 fails there. */
     bool is_apart_from_c;   /* It must be apart from a VIP of node c. */
+    uint64_t closed_nodes;  /* A port fails there. */
 };
 
 static uint8_t list_prefers(const uint16_t weights[NODES_N], struct prefer *ret_prefers)
@@ -252,6 +253,8 @@ static void arrange_order(struct table *table, struct vip *vip, const struct ord
     vip->settings.checks = CHECK_BIT;
     table->checks[0].spec.weight = 60;
     table->checks[0].failing = row->failing_nodes;
+    table->learnt_ports.n = 1;
+    table->learnt_ports.items[0] = (struct learnt_port){.number = 80, .sign_bits[2] = row->closed_nodes};
 }
 
 static bool goes_before(const struct bed *bed, unsigned vip, int node, int other)
@@ -271,6 +274,8 @@ static void test_the_owner_goes_first_and_then_the_preferred_nodes(void **state)
         {"abc", .owner = NODE_A, .weights = {0, 50, 100}, .failing_nodes = ONLY_C},
         {"acb", .owner = NODE_A, .weights = {0, 30, 100}, .failing_nodes = ONLY_C},
         {"abc", .owner = NODE_A, .weights = {0, 50, 100}, .is_apart_from_c = true},
+        {"abc", .owner = NODE_A, .weights = {0, 50, 100}, .closed_nodes = ONLY_C},
+        {"cab", .owner = NODE_C, .closed_nodes = ONLY_C},
     };
 
     FOR_ALL(row, ROWS) {
