@@ -1,79 +1,113 @@
-"""Tests that a planned move is undone if the clients get no answer after it (docs/design/serving.md)."""
+"""Tests that a planned move is undone if a port fails on arrival ("Failing ports" in docs/design/placement.md).
 
-import contextlib
-import threading
-import time
+The firewalls here drop only what is sent to a VIP, so no probe of a standby can find them."""
+
+import ipaddress
+import itertools
 
 import pytest
 
-from cluster import ip_batch, wait_until
-from networks import add_filter, delete_filters
-from plain_site import PORT, TCP, UDP, VIP4, VIP6, open_site
-from waits import eventually
+from cluster import TIMED_OUT, UNSAFE, ip_batch, wait_until
+from networks import GATEWAYS, delete_filters
+from plain_site import PORT, VIP4, VIP6, open_site
+from port_verdicts import ALL_WORK, SETTLED_S, drop_port, get_states, keep_asking, learn, list_owners
+from real_servers import fetch, start_nginx
+from waits import after, eventually, stays
 
 STRANGER = "10.77.0.249"
+ANY = {VIP4: "0.0.0.0", VIP6: "::"}
 
 
-@contextlib.contextmanager
-def keep_asking(site, source=None):
-    """Yields a list, which gets the time of each answer."""
-    answered, is_done = [], threading.Event()
-
-    def ask():
-        while not is_done.wait(0.05):
-            if site.ask(source=source):
-                answered.append(time.monotonic())
-
-    thread = threading.Thread(target=ask)
-    thread.start()
-    try:
-        yield answered
-    finally:
-        is_done.set()
-        thread.join()
+def open_trap(site, *names):
+    """Starts a server on every node. On the named ones, the firewall closes the port for the VIP."""
+    for node in site.cluster:
+        site.start_server(node, address=ANY[site.vip])
+    for name in names:
+        drop_port(site.cluster[name], PORT, f"{'ip6' if site.vip == VIP6 else 'ip'} daddr {site.vip}")
+    learn(site, site.ask, PORT)
 
 
-def close_port(node, match=""):
-    add_filter(node.netns, "inet host", "input", f"{match} th dport {PORT} drop")
+def assert_undone(node, *command):
+    error = node.vipctl(*command, "--wait", "--timeout", "100s", code=TIMED_OUT)
+    assert error["cause"] == "not-in-effect" and f"{PORT}/tcp" in error["error"]
 
 
-def serve_clients_until_reported(site):
-    site.serve_clients()
-    eventually(lambda: site.cluster["b"].vipctl("vip", "show", site.vip)["clients"])
-
-
-@pytest.mark.parametrize(("vip", "kind", "stateless"), [(VIP4, TCP, "no"), pytest.param(VIP6, UDP, "yes", marks=pytest.mark.release)])
-def test_a_drain_to_a_closed_firewall_fails_until_that_is_opened(vip, kind, stateless):
-    with open_site(vip, kind, stateless) as site:
+@pytest.mark.parametrize(("vip", "stateless"), [(VIP4, "no"), pytest.param(VIP6, "yes", marks=pytest.mark.release)])
+def test_a_drain_without_clients_returns_to_the_drained_node_until_it_is_forced(vip, stateless):
+    with open_site(vip, stateless=stateless) as site:
         a, b, _ = site.cluster
+        open_trap(site, "b")
         a.vipctl("vip", "set", vip, "--nodes", "a,b", "--wait")
-        for node in (a, b):
-            site.start_server(node)
-        close_port(b)
-        serve_clients_until_reported(site)
 
-        with keep_asking(site) as answered:
-            wait_until(lambda: answered)
-            drain = a.vipctl_raw("drain", "a", "--wait")
-            assert drain.returncode != 0 and "its clients got no answer on b" in drain.stderr
-            wait_until(lambda: site.ask() == "a", "a answers again")
-            print(f"clients failed for {time.monotonic() - answered[0]:.1f} s")
-            assert a.vipctl("vip", "show", vip)["cause"] == "clients-unanswered"
+        assert_undone(a, "drain", "a")
+        wait_until(lambda: site.ask() == "a", "a answers again")
+        assert a.vipctl("vip", "show", vip)["cause"] == "clients-unanswered"
+        assert list_owners(site) == ["b", "a"]
 
-            delete_filters(b.netns, "inet host")
-            a.vipctl("drain", "a", "--wait")
-            assert site.ask() == "b"
+        delete_filters(b.netns, "inet host")
+        a.vipctl("drain", "a", "--force", "--wait")
+        wait_until(lambda: site.ask() == "b", "b answers")
 
 
-def test_a_move_to_a_node_without_a_server_is_undone():
+@pytest.mark.release
+@pytest.mark.parametrize("stateless", ["yes", "no"])
+def test_a_drain_goes_on_to_the_node_that_works(stateless):
+    with open_site(stateless=stateless) as site:
+        open_trap(site, "b")
+        site.cluster["a"].vipctl("drain", "a", "--wait")
+        assert site.ask() == "c" and list_owners(site) == ["b", "c"]
+
+
+@pytest.mark.release
+def test_a_move_by_hand_is_undone_then_refused_and_stands_if_it_is_forced():
     with open_site() as site:
         a = site.cluster["a"]
-        site.start_server(a)
-        serve_clients_until_reported(site)
-        with keep_asking(site):
-            move = a.vipctl_raw("vip", "move", VIP4, "--to", "b", "--wait")
-        assert move.returncode != 0 and "its clients got no answer on b" in move.stderr
-        wait_until(lambda: site.ask() == "a", "a answers again")
+        open_trap(site, "b")
+        with keep_asking(site.ask):
+            assert_undone(a, "vip", "move", VIP4, "--to", "b")
+            wait_until(lambda: site.ask() == "a", "a answers again")
+            a.vipctl("vip", "move", VIP4, "--to", "b", code=UNSAFE)
+
+            a.vipctl("vip", "move", VIP4, "--to", "b", "--force")
+            eventually(lambda: list_owners(site), ["b", "a", "b"])
+            stays(lambda: list_owners(site), ["b", "a", "b"], until=after(2 * SETTLED_S), every=0.5)
+
+
+@pytest.mark.release
+def test_a_drain_is_undone_for_new_clients_from_a_thousand_addresses():
+    with open_site() as site:
+        a = site.cluster["a"]
+        ip_batch(["route add local 10.99.0.0/22 dev lo"], site.cluster.client)
+        for node in site.cluster:
+            ip_batch([f"route add 10.99.0.0/22 via {GATEWAYS[4]}"], node.netns)
+        open_trap(site, "b", "c")
+        sources = itertools.cycle(str(ipaddress.ip_address("10.99.0.1") + i) for i in range(1000))
+
+        with keep_asking(lambda: site.ask(source=next(sources)), every_s=0.02):
+            assert_undone(a, "drain", "a")
+        wait_until(lambda: site.ask(source=next(sources)) == "a", "a answers again")
+        assert list_owners(site) == ["b", "c", "a"]
+
+
+@pytest.mark.release
+def test_a_drain_leaves_none_of_a_hundred_vips_behind_a_firewall():
+    with open_site() as site:
+        a, b, _ = site.cluster
+        client = site.cluster.client
+        vips = [f"10.77.8.{i}" for i in range(1, 101)]
+        document = site.cluster.folder / "vips.yaml"
+        document.write_text("vips:\n" + "".join(f"  {vip}: {{address: {vip}/16, stateless: true, prefer: {{a: 100}}}}\n" for vip in vips))
+        a.vipctl("apply", "-f", document, "--prune", "--wait")
+        for node in site.cluster:
+            site.resources.callback(start_nginx(node.netns, node.name).close)
+        drop_port(b, 80, "ip daddr 10.77.8.0/24")
+        for vip in vips * 3:
+            wait_until(lambda vip=vip: fetch(client, vip) == "a", "a answers")
+        for vip in vips:
+            eventually(lambda vip=vip: get_states(site, 80, vip), ALL_WORK)
+
+        a.vipctl("drain", "a", "--wait")
+        assert {fetch(client, vip) for vip in vips} == {"c"}
 
 
 @pytest.mark.release
@@ -81,9 +115,9 @@ def test_a_stranger_whom_the_firewall_blocks_undoes_no_move():
     with open_site() as site:
         ip_batch([f"addr add {STRANGER}/16 dev eth0"], site.cluster.client)
         for node in site.cluster:
-            site.start_server(node)
-            close_port(node, f"ip saddr {STRANGER}")
-        serve_clients_until_reported(site)
-        with keep_asking(site, STRANGER) as answered:
+            drop_port(node, PORT, f"ip saddr {STRANGER}")
+        open_trap(site)
+        with keep_asking(lambda: site.ask(source=STRANGER)) as answers:
             site.cluster["a"].vipctl("vip", "move", VIP4, "--to", "b", "--wait")
-        assert not answered and site.ask() == "b"
+            stays(lambda: list_owners(site), ["b"], until=after(SETTLED_S), every=0.5)
+        assert not any(answers) and site.ask() == "b"
