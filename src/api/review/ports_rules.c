@@ -69,8 +69,8 @@ static void append_closed_ports(struct buffer *text, const char *before, const c
     }
 }
 
-/* This is no refusal, because vipd does not know which ports the clients use. The change may as well be the
- * repair of an earlier mistake. */
+/* A listed port may have clients that vipd has not seen, as with the nftables fence. cutoff_rules.c refuses
+ * to close those that it knows to be in use. */
 bool review_ports_of_vip(struct review *review, const struct vip_change *vip)
 {
     if ((vip->changed & VIP_SET_PORTS) == 0 || vip->texts->ports[0] == '\0' ||

@@ -317,6 +317,25 @@ static bool may_remove_role_checks(const struct review *review, const struct vip
            command->type == COMMAND_CHECK_DELETE;
 }
 
+/* These rules copy the table, so they leave out the frequent changes: moves, and those of a manager. */
+static bool may_affect_clients(const struct review *review)
+{
+    const struct command *command = review->command;
+    constexpr uint32_t HARMLESS = VIP_SET_PINNED | VIP_SET_ENABLED | VIP_SET_NODES | VIP_SET_PREFERS;
+
+    if (review->offline_errors != NULL) {
+        return false;
+    }
+    if (command->type == COMMAND_VIP_SET) {
+        return (command->vip_set.set & ~HARMLESS) != 0 &&
+               object_is_configuration(review->table, OBJECT_VIP, command->vip_set.vip);
+    }
+    if (command->type == COMMAND_SERVICE_SET) {
+        return command->service.spec.managed_by[0] == '\0';
+    }
+    return review->document != NULL || command->type == COMMAND_SETTINGS;
+}
+
 static bool apply_rules(struct review *review)
 {
     struct vip_pass pass = {.rule = review_network_of_vip};
@@ -351,6 +370,12 @@ static bool apply_rules(struct review *review)
     }
     if (may_remove_role_checks(review, &pass) && !review_role_checks(review)) {
         return false;
+    }
+    if (may_affect_clients(review)) {
+        if (!review_cut_off_clients(review)) {
+            return false;
+        }
+        review_ended_protections(review);
     }
     pass.rule = review_ports_of_vip;
     if (pass.closes_ports && !review_vips(review, &pass)) {

@@ -87,6 +87,12 @@ bool review_open_ports(struct review *review);
 /* Warns if a serving VIP loses a port that it lists. */
 bool review_ports_of_vip(struct review *review, const struct vip_change *vip);
 
+/* Objects if the change closes a port that clients use, or gives their VIP another address. */
+bool review_cut_off_clients(struct review *review);
+
+/* Warns if a VIP stays stateless, but loses its early moves or its kept connections. */
+void review_ended_protections(struct review *review);
+
 /* Warns if a drain may move a service to a node that reaches none of its backends. */
 bool review_drain(struct review *review);
 

@@ -10,7 +10,7 @@ import threading
 import kernel
 import pytest
 
-from cluster import CONFLICT, PATIENCE_S, TIMED_OUT, VIPCTL, Cluster, ip
+from cluster import CONFLICT, PATIENCE_S, TIMED_OUT, UNSAFE, VIPCTL, Cluster, ip
 from service_probes import serve_folder
 from waits import after, eventually, stays, wait_listening
 
@@ -83,7 +83,7 @@ def test_wait_fails_if_all_backends_get_a_wrong_port_and_rollback_mends_it():
 
         # These backends keep their verdicts, which must not count for the new port.
         a.vipctl("apply", "-f", write_document(cluster, backend_port=None, port=PORT), "--wait")
-        assert fail(a, "service", "set", "site", "--port", str(WRONG_PORT), "--wait")["cause"] == "not-in-effect"
+        assert fail(a, "service", "set", "site", "--port", str(WRONG_PORT), "--force", "--wait")["cause"] == "not-in-effect"
         a.vipctl("rollback", code=CONFLICT)
 
 
@@ -134,7 +134,9 @@ def test_a_change_that_shuts_the_clients_out_is_undone(right, wrong):
         a.vipctl("apply", "-f", path, "--undo")
 
         path.write_text(text.replace(right, wrong))
-        error = fail(a, "apply", "--prune", "-f", path, "--undo")
+        if "allow" not in wrong:
+            assert "80/tcp" in a.vipctl("apply", "--prune", "-f", path, "--undo", code=UNSAFE)["error"]
+        error = fail(a, "apply", "--prune", "-f", path, "--undo", "--force")
         assert error["cause"] == "undone" and "no longer get through" in error["error"]
         assert is_served(cluster)
 

@@ -48,7 +48,7 @@ class Site:
 
     def set_vips(self, *options):
         for vip in VIPS:
-            self.holder.vipctl("vip", "set", vip, *options)
+            self.holder.vipctl("vip", "set", vip, *options, "--force")  # The tests close ports that they have used.
 
     def open_socket(self, netns, address, protocol):
         kinds = {TCP: (socket.SOCK_STREAM,), UDP: (socket.SOCK_DGRAM,), SCTP: (socket.SOCK_RAW, socket.IPPROTO_SCTP)}

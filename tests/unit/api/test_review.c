@@ -700,6 +700,70 @@ static void test_closing_a_listed_port_gets_a_warning(void **state)
     close_bench(bench);
 }
 
+static void learn_port(struct bench *bench, bool is_udp, uint16_t number, enum port_sign sign)
+{
+    const struct table *table = bench->cluster->table;
+    const struct vip *vip = &table->vips[0];
+    const struct port_update update = {.moved = vip->moved, .number = number, .is_udp = is_udp, .sign = sign};
+
+    cluster_entry(bench->cluster,
+                  &(struct command){.type = COMMAND_PORTS,
+                                    .ports = {vip->owner, table->nodes[vip->owner].id, 1, &update}});
+}
+
+static void test_a_change_that_cuts_clients_off_needs_force(void **state)
+{
+    static const struct
+    {
+        const char *op;
+        const char *change;
+        const char *lost; /* NULL if the change is safe */
+    } CASES[] = {
+        {"vip.set", "{vips: [app], set: {ports: [\"80\", \"53\"]}}", "53/udp"},
+        {"apply", "{vips: {app: {" AT "ports: [80, 53]}}}", "53/udp"},
+        {"apply", "{vips: {renamed: {" AT "ports: [53/udp]}}}", "80/tcp"},
+        {"apply", "{vips: {app: {address: 10.0.0.177/24}}}", "53/udp, 80/tcp"},
+        {"vip.set", "{vips: [app], set: {ports: [1-100, 53/udp]}}", NULL},
+        {"apply", "{vips: {old: {" AT "}, app: {address: 10.0.0.177/24}}}", NULL},
+        {"apply", "{vips: {other: {address: 10.0.0.177/24}}}", NULL},
+        {"apply", "{vips: {app: {" AT "ports: [1], enabled: false}}}", NULL},
+        {"vip.del", "{vips: [app]}", NULL},
+    };
+    struct bench *bench = open_bench();
+
+    require(bench, "apply", 0, "{vips: {app: {" AT "}}}");
+    cluster_pass(bench->cluster, 1000);
+    learn_port(bench, false, 80, PORT_SIGN_CLIENT_ANSWERED);
+    learn_port(bench, true, 53, PORT_SIGN_NONE);
+    learn_port(bench, false, 8080, PORT_SIGN_NO_SOCKET);
+    FOR_ALL(each, CASES) {
+        if (each->lost == NULL) {
+            require(bench, each->op, DRY_RUN, each->change);
+            continue;
+        }
+        assert_int_equal(request(bench, each->op, 0, each->change), CONTROL_UNSAFE);
+        assert_contains(bench->reply.error, each->lost);
+        require(bench, each->op, FORCE | DRY_RUN, each->change);
+        assert_contains(reply_warnings, each->lost);
+    }
+    close_bench(bench);
+}
+
+static void test_the_end_of_early_moves_gets_a_warning(void **state)
+{
+    struct bench *bench = open_bench();
+
+    require(bench, "apply", 0, "{vips: {app: {" AT "stateless: true}}}");
+    cluster_pass(bench->cluster, 1000);
+    require(bench, "apply", DRY_RUN, "{vips: {app: {" AT "stateless: true, probe: false}}}");
+    assert_string_equal(reply_warnings, "");
+    require(bench, "apply", DRY_RUN,
+            "{vips: {app: {" AT "stateless: true}}, "
+            "services: {s: {vips: [app], ports: [25], to: [10.0.0.200], allow: all}}}");
+    assert_contains(reply_warnings, "early moves");
+    close_bench(bench);
+}
+
 static void test_a_new_target_of_a_releasing_check_gets_a_warning(void **state)
 {
     struct bench *bench = open_bench();
@@ -1108,6 +1172,8 @@ int main(void)
         cmocka_unit_test(test_a_misspelt_file_does_not_break_a_check_that_is_in_use),
         cmocka_unit_test(test_a_misspelt_check_is_refused_only_where_it_stops_a_service),
         cmocka_unit_test(test_closing_a_listed_port_gets_a_warning),
+        cmocka_unit_test(test_a_change_that_cuts_clients_off_needs_force),
+        cmocka_unit_test(test_the_end_of_early_moves_gets_a_warning),
         cmocka_unit_test(test_a_new_target_of_a_releasing_check_gets_a_warning),
         cmocka_unit_test(test_a_node_without_a_report_may_have_any_unit),
         cmocka_unit_test(test_a_mistyped_keyword_is_no_arbiter),
