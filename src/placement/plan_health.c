@@ -6,6 +6,7 @@
 #include "table/role.h"
 #include "table/role_bar.h"
 #include "table/vip/track.h"
+#include "table/vip/unproven.h"
 
 uint64_t plan_lowering(const struct table *table)
 {
@@ -58,6 +59,12 @@ bool plan_fails(const struct plan *plan, int unit, int node)
     return plan->table->checks_index != 0 && plan_check_fails(plan->table, checks_of(plan, unit), node);
 }
 
+/* Returns the checks whose failure on the VIP's owner has no effect. */
+static uint64_t get_excused_checks(const struct table *table, const struct vip *vip)
+{
+    return pause_get_ignored_checks(table, vip) | unproven_get_ignored_checks(table, vip);
+}
+
 bool plan_released(const struct plan *plan, int vip)
 {
     const struct table *table = plan->table;
@@ -78,7 +85,7 @@ bool plan_released(const struct plan *plan, int vip)
     if (release == 0 || plan_on_node(plan->input, at->owner) == CONDITION_NOT_ADMITTED) {
         return false;
     }
-    return plan_check_fails(table, release & ~pause_get_ignored_checks(table, at), at->owner);
+    return plan_check_fails(table, release & ~get_excused_checks(table, at), at->owner);
 }
 
 void plan_exclude_doubting_nodes(struct plan *plan, int unit)
@@ -116,7 +123,7 @@ enum condition_kind plan_checked(const struct plan *plan, int vip, int node)
     uint64_t barring = role_bar_find_checks(plan->table, at, node);
     char name[DEV_SIZE];
 
-    uint64_t excused = node == at->owner ? pause_get_ignored_checks(plan->table, at) : 0;
+    uint64_t excused = node == at->owner ? get_excused_checks(plan->table, at) : 0;
     if (plan_check_fails(plan->table, table_checks_of(plan->table, at) & ~barring & ~excused, node)) {
         return CONDITION_CHECK_FAILS;
     }

@@ -10,6 +10,7 @@
 #include "table/managed.h"
 #include "table/vip/track.h"
 #include "table/vip/units.h"
+#include "table/vip/unproven.h"
 
 #define MASK (TABLE_HASH - 1u)
 
@@ -346,7 +347,7 @@ static uint64_t find_passing_nodes(const struct table *table, const struct vip *
 {
     nodes = track_filter_nodes_with_interfaces_up(table, vip, nodes);
     uint64_t owner = vip->owner == SLOT_NONE ? 0 : nodes & 1ull << vip->owner;
-    uint64_t excused = pause_get_ignored_checks(table, vip);
+    uint64_t excused = pause_get_ignored_checks(table, vip) | unproven_get_ignored_checks(table, vip);
 
     FOR_BITS(slot, table_checks_of(table, vip) & table->required) {
         const struct check *check = &table->checks[slot];

@@ -39,6 +39,12 @@ static struct harm judge_checks_of_holder(const struct api_call *call, int slot)
         const struct check *check = &call->table->checks[i];
         const struct check_spec *spec = &check->spec;
 
+        if (check->is_unproven && spec->weight == 0 && has_bit(check->failing, vip->owner)) {
+            return (struct harm){HARM_CERTAIN, vip->name,
+                                 api_format(call,
+                                            "check %s of VIP %s has not passed on any node since the change",
+                                            spec->name, vip->name)};
+        }
         if (has_bit(check->passing | check->failing, vip->owner)) {
             continue;
         }

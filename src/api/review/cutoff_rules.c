@@ -140,8 +140,9 @@ static bool review_ports_of_service(struct review *review, const struct table *r
     if (n_kept > 0) {
         objection.level = OBJECTION_WARNS;
     }
-    return review_object(review, &objection, "service %s would no longer answer at %s%s, and it has clients (%s)",
-                         before->name, n_kept > 0 ? "some of its VIPs and ports " : "",
+    return review_object(review, &objection,
+                         "service %s would no longer answer at %s%s, and it has clients (%s)", before->name,
+                         n_kept > 0 ? "some of its VIPs and ports " : "",
                          describe_ports_of_service(review, before), clients);
 }
 
@@ -211,8 +212,9 @@ static const char *append_port_if_lost(const struct review *review, const struct
     const struct served_port *counts = find_counts(review, slot, is_udp, number);
     const char *port = api_format(review->call, "%u/%s", number, is_udp ? "udp" : "tcp");
     if (counts != nullptr) {
-        port = api_format(review->call, "%s (%ju %s in the last minute, %ju in all)", port,
-                          counts->n_recent_attempts, is_udp ? "datagrams" : "connections", counts->n_attempts);
+        port =
+            api_format(review->call, "%s (%ju %s in the last minute, %ju in all)", port,
+                       counts->n_recent_attempts, is_udp ? "datagrams" : "connections", counts->n_attempts);
     }
     return append_item(review, list, port);
 }
@@ -261,9 +263,10 @@ static bool review_address(struct review *review, const struct table *result, in
         const char *clients = has_vip(service, slot) ? describe_clients_of_service(review, i) : nullptr;
 
         if (clients != nullptr) {
-            users = append_item(review, users,
-                                api_format(review->call, "%s of service %s (%s)",
-                                           describe_ports_of_service(review, service), service->name, clients));
+            users =
+                append_item(review, users,
+                            api_format(review->call, "%s of service %s (%s)",
+                                       describe_ports_of_service(review, service), service->name, clients));
         }
     }
     if (users == nullptr) {
@@ -290,7 +293,8 @@ static bool review_vip(struct review *review, const struct table *result, int sl
     if (lost == nullptr) {
         return true;
     }
-    return review_object(review, &objection, "VIP %s would close ports that clients use: %s", after->name, lost);
+    return review_object(review, &objection, "VIP %s would close ports that clients use: %s", after->name,
+                         lost);
 }
 
 bool review_cut_off_clients(struct review *review)

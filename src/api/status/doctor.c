@@ -340,8 +340,8 @@ static void find_checks(const struct api_call *call)
         int64_t since_ms = fails_since(table, name, failing);
         bool alone = failing == 1ull << first, all = !alone && (table->checks[slot].passing & nodes) == 0;
 
-        api_add_finding(call, api_format(call, "check %s fails on %s%s%s%s", name, all ? "every node" : api_join_node_names(call, failing, NAMED), api_format_since_time(call, since_ms),
-                                         said[0] != '\0' ? ": " : "", said),
+        api_add_finding(call, api_format(call, "check %s fails on %s%s%s%s%s", name, all ? "every node" : api_join_node_names(call, failing, NAMED), api_format_since_time(call, since_ms),
+                                         table->checks[slot].is_unproven ? ", and has never passed" : "", said[0] != '\0' ? ": " : "", said),
                         &(struct finding){
                             .cause = PROBLEM_CHECK_FAILING,
                             .is_derived = true,

@@ -45,6 +45,10 @@ static const char *advise_on_missing_role(const struct api_call *call, const str
     const char *primary = api_join_node_names(call, check->bar.primary, NAMED_NODES_MAX);
     const char *promotion = "promote a replica";
 
+    if (check->is_unproven && check->bar.primary != 0) {
+        return api_format(call, "verify the changed check before you promote anything (vipctl check show %s)",
+                          check->spec.name);
+    }
     if (replicas != 0) {
         promotion = api_format(call, "promote the replica on %s",
                                api_join_alternative_nodes(call, replicas, NAMED_NODES_MAX));
@@ -76,6 +80,9 @@ static void add_missing_role(const struct api_call *call, int slot, struct findi
 
     if (role_keep_admitted_nodes(call->table, role_find_busy_nodes(check) & check->bar.primary) != 0) {
         state = "the primary gives no answer, and no other node has the role";
+    }
+    if (check->is_unproven) {
+        state = "no node has the role, and the check has never passed since it was added or changed";
     }
     finding->vip = vip != nullptr ? vip->name : nullptr;
     finding->advice = advise_on_missing_role(call, check);

@@ -162,7 +162,8 @@ struct value *api_make_check_row(const struct api_call *call, int slot)
     if (spec->role) {
         put_roles(call, row, &table->checks[slot]);
     }
-    return value_fill(call->arena, row, "nodes %p, outputs %p, required_by %p", results, outputs_of(call, slot, known.failing), users_of(call, slot));
+    return value_fill(call->arena, row, "nodes %p, outputs %p, required_by %p, never_passed %d?", results, outputs_of(call, slot, known.failing), users_of(call, slot),
+                      table->checks[slot].is_unproven && table->checks[slot].failing != 0);
 }
 
 /* {rows}: what this node's own runs last said. */

@@ -74,6 +74,7 @@ bool apply_store_check(const struct apply *apply, int slot, const void *spec)
         check->unknown = before.unknown & check->failing;
         check->bar.known_replicas = known ? before.bar.known_replicas : 0;
     }
+    check->is_unproven = apply->table->format >= UNPROVEN_CHECKS_FORMAT && (!known || before.is_unproven);
     check_spec_assign(&check->spec, wanted);
     check->changed = apply->index;
     changed(apply, HISTORY_CHECK_SET, check->spec.name);
@@ -121,6 +122,7 @@ static bool judge(const struct apply *apply, int slot, int node)
     }
     check->passing = passes ? check->passing | bit : check->passing & ~bit;
     check->failing = fails ? check->failing | bit : check->failing & ~bit;
+    check->is_unproven &= !passes;
     if (check->spec.role) { /* Failing it is normal, so only a change of the role is an event. */
         if ((passed && fails) || (failed && passes)) {
             apply_add_history_event(apply, fails ? HISTORY_ROLE_LOST : HISTORY_ROLE_GAINED, REASON_HEALTH, SLOT_NONE, node, check->spec.name);
@@ -145,6 +147,7 @@ static bool record_role_answer(const struct apply *apply, int slot, int node)
         return false;
     }
     check->replicas = (check->replicas & ~bit) | replica;
+    check->is_unproven &= replica == 0; /* Only a program that reaches its database can say that. */
     check->unknown = (check->unknown & ~bit) | unknown;
     return true;
 }

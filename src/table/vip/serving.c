@@ -10,6 +10,7 @@
 #include "table/vip/refusal.h"
 #include "table/service/service_pool.h"
 #include "table/vip/track.h"
+#include "table/vip/unproven.h"
 
 /* A condition whose detail is not copied, which keeps the scan of all VIPs cheap. */
 struct fault
@@ -48,7 +49,8 @@ static struct fault find_fault_of_weighted_checks(const struct table *table, con
 {
     uint64_t checks = table_checks_of(table, vip);
 
-    if (!serving_depends_on_weighted_checks(table, vip)) {
+    if (!serving_depends_on_weighted_checks(table, vip) ||
+        unproven_get_ignored_checks(table, vip) == checks) {
         return (struct fault){.kind = CONDITION_NONE};
     }
     FOR_BITS(slot, checks) {
@@ -65,7 +67,9 @@ static struct fault find_fault_of_weighted_checks(const struct table *table, con
 static const struct check_spec *find_failing_required_check(const struct table *table, const struct vip *vip,
                                                             int node)
 {
-    FOR_BITS(slot, table_checks_of(table, vip) & table->required) {
+    uint64_t ignored = node == vip->owner ? unproven_get_ignored_checks(table, vip) : 0;
+
+    FOR_BITS(slot, table_checks_of(table, vip) & table->required & ~ignored) {
         if (shows_fault_on_node(&table->checks[slot], node)) {
             return &table->checks[slot].spec;
         }

@@ -4,6 +4,7 @@
 #include "api_bench.h"
 #include "base/heap.h"
 #include "document/document.h"
+#include "table/vip/serving.h"
 #include "table/format.h"
 #include "table/object_command.h"
 #include "table/service/service_text.h"
@@ -749,6 +750,44 @@ static void test_a_change_that_cuts_clients_off_needs_force(void **state)
     close_bench(bench);
 }
 
+static void report_check(struct bench *bench, bool passes)
+{
+    const struct table *table = bench->cluster->table;
+    int8_t owner = table->vips[0].owner;
+    const struct command command = {.type = COMMAND_HEALTH,
+                                    .health = {.node = owner,
+                                               .id = table->nodes[owner].id,
+                                               .checks = table->checks_index,
+                                               .passing = passes,
+                                               .failing = !passes}};
+    struct outcome outcome;
+
+    table_apply(bench->cluster->table, table->applied + 1, &command, &outcome);
+    assert_int_equal(outcome.code, OUTCOME_DONE);
+}
+
+static void test_answered_clients_refute_only_a_check_that_has_never_passed(void **state)
+{
+    struct bench *bench = open_bench();
+    const struct table *table = bench->cluster->table;
+    struct condition fault;
+
+    require(bench, "apply", 0, "{vips: {app: {" AT "}}}");
+    cluster_pass(bench->cluster, 1000);
+    learn_port(bench, false, 80, PORT_SIGN_CLIENT_ANSWERED);
+    require(bench, "apply", 0,
+            "{checks: {c: {file: /x, all-failed: release}}, vips: {app: {" AT "require: [c]}}}");
+    report_check(bench, false);
+    assert_false(serving_find_condition(table, 0, &fault));
+    assert_true(table_may_own(table, table->vips[0].owner, &table->vips[0]));
+
+    report_check(bench, true);
+    report_check(bench, false);
+    assert_true(serving_find_condition(table, 0, &fault));
+    assert_false(table_may_own(table, table->vips[0].owner, &table->vips[0]));
+    close_bench(bench);
+}
+
 static void test_the_end_of_early_moves_gets_a_warning(void **state)
 {
     struct bench *bench = open_bench();
@@ -1173,6 +1212,7 @@ int main(void)
         cmocka_unit_test(test_a_misspelt_check_is_refused_only_where_it_stops_a_service),
         cmocka_unit_test(test_closing_a_listed_port_gets_a_warning),
         cmocka_unit_test(test_a_change_that_cuts_clients_off_needs_force),
+        cmocka_unit_test(test_answered_clients_refute_only_a_check_that_has_never_passed),
         cmocka_unit_test(test_the_end_of_early_moves_gets_a_warning),
         cmocka_unit_test(test_a_new_target_of_a_releasing_check_gets_a_warning),
         cmocka_unit_test(test_a_node_without_a_report_may_have_any_unit),
