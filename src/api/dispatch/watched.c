@@ -81,6 +81,16 @@ static struct harm judge_faulty_vip(const struct api_call *call, int slot, enum 
                          api_describe_condition(call, &fault, VIEW_SERVING));
 }
 
+static bool fails_unproven_check(const struct table *table, int slot)
+{
+    FOR_BITS(check, table_checks_of(table, &table->vips[slot]) & table->required) {
+        if (table->checks[check].is_unproven && table->checks[check].failing != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct harm judge_vip(const struct api_call *call, const struct served_scan *scan, int slot)
 {
     const struct served served = api_judge_served(call, scan, slot);
@@ -106,6 +116,9 @@ static struct harm judge_vip(const struct api_call *call, const struct served_sc
         level = HARM_UNKNOWN;
         break;
     case SERVED_UNHELD:
+        if (level < HARM_LIKELY && fails_unproven_check(call->table, slot)) {
+            level = HARM_LIKELY;
+        }
         break;
     }
     (void)api_get_vip_state(call->view, slot, why); /* Only the reason is needed. */
@@ -122,6 +135,7 @@ static struct harm judge_backends(const struct api_call *call, const struct serv
     uint32_t used = service_select_backends_for_new_flows(service, &health, NULL) & health.passing;
     struct harm harm = {.level = pool != 0 ? HARM_UNKNOWN : HARM_NONE};
     const char *example = "";
+    uint32_t failing = 0;
 
     FOR_BITS(i, pool) {
         const struct api_backend_report *backend = api_find_backend_report(report, &service->backends[i].at);
@@ -130,12 +144,15 @@ static struct harm judge_backends(const struct api_call *call, const struct serv
             continue;
         }
         if (backend->failing) {
-            harm.level =
-                service_all_backends_failed(service, &health, family) ? HARM_CERTAIN : HARM_SUSPECTED;
+            failing |= UINT32_C(1) << i;
+            harm.level = failing == pool ? HARM_LIKELY : HARM_SUSPECTED;
             example = api_format(call, " (%s: %s)", SERVICE_ENDPOINT_TEXT(&backend->at), backend->why);
         } else if (has_bit(used, i)) {
             return (struct harm){.level = HARM_NONE};
         }
+    }
+    if (failing != 0 && service_all_backends_failed(service, &health, family)) {
+        harm.level = HARM_CERTAIN;
     }
     harm.subject = service->name;
     harm.why = api_format(call, "no backend of service %s passes its check%s", service->name, example);

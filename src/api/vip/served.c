@@ -349,6 +349,18 @@ static bool is_outage(const struct api_call *call, int slot, enum served_state s
     return log->interrupted_ms != 0 && call->view->wall_ms >= log->interrupted_ms + grace_ms;
 }
 
+/* The cluster mends the harm of a document with --undo by itself, so that gets as long as a move. */
+static bool awaits_undo(const struct api_call *call, int slot, int64_t since_ms)
+{
+    const struct table *table = call->table;
+    int64_t now_ms = call->view->wall_ms;
+    bool is_recovering = table->last_apply.state == UNDO_DONE && table->revised_ms > now_ms - MOVE_GRACE_MS;
+
+    return (last_apply_is_open(table) || is_recovering) &&
+           bitset_test(table->last_apply.watched.vips, slot) && api_has_quorum(call->view) &&
+           since_ms > now_ms - MOVE_GRACE_MS;
+}
+
 struct served api_judge_served(const struct api_call *call, const struct served_scan *scan, int slot)
 {
     const struct vip *vip = &call->table->vips[slot];
@@ -365,6 +377,7 @@ struct served api_judge_served(const struct api_call *call, const struct served_
         served.since_ms =
             log->uptime.served.n > 0 ? periods_get_end_ms(&log->uptime.served) : log->interrupted_ms;
     }
+    served.is_outage = served.is_outage && !awaits_undo(call, slot, served.since_ms);
     return served;
 }
 

@@ -11,6 +11,7 @@
 
 #define POLL_INTERVAL_MS 250u
 #define UNDO_HARM_MS 8000u        /* An ordinary failover mends a fault sooner. */
+#define UNDO_LIKELY_MS 3000u      /* A restart of a server is over by then. */
 #define UNDO_PROOF_MS 10000u      /* Probes and the clients' own traffic show a fault within this time. */
 #define UNDO_WATCH_MAX_MS 120000u /* This outlasts systemd's default limit for the start of a unit. */
 #define ROLLBACK_RETRY_MS 1000u
@@ -90,7 +91,8 @@ static void watch(struct undo *undo, uint64_t now_ms)
     if (harm.level >= HARM_SUSPECTED && seen->harmed_since_ms == 0) {
         seen->harmed_since_ms = now_ms;
     }
-    bool has_lasted = harm.level >= HARM_SUSPECTED && now_ms >= seen->harmed_since_ms + UNDO_HARM_MS;
+    uint64_t grace_ms = harm.level >= HARM_LIKELY ? UNDO_LIKELY_MS : UNDO_HARM_MS;
+    bool has_lasted = harm.level >= HARM_SUSPECTED && now_ms >= seen->harmed_since_ms + grace_ms;
     if (has_lasted || now_ms >= seen->begun_ms + UNDO_WATCH_MAX_MS) {
         propose_state(undo, UNDO_DECIDED, harm.subject, harm.why);
     }
