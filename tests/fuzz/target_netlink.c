@@ -6,6 +6,7 @@
 #include "fuzz.h"
 #include "io/fence/nft/nft_name.h"
 #include "io/fence/ebpf/tcx_name.h"
+#include "io/net/marked_routes.h"
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 
@@ -66,6 +67,7 @@ static void run_all_netlink_parsers(const struct nlmsghdr *message)
     FUZZ_CHECK(strlen(reason.text) < sizeof reason.text);
     parse_link(message);
     parse_nft_table(message);
+    (void)marked_routes_digest_message(message); /* Every value is valid. */
     if (nlparse_address(message, &address)) {
         FUZZ_CHECK(address.local.family != 0 && address.peer.family != 0);
     }

@@ -14,8 +14,7 @@
 #include "io/fence/nft/nft_nat_exemption.h"
 #include "io/fence/nft/nft_tables.h"
 #include "io/fence/ebpf/tcx.h"
-#include "io/net/gateway.h"
-#include "io/net/link_local.h"
+#include "io/net/marked_routes.h"
 #include "io/net/netlink.h"
 
 static void removed(void *ud, const struct addr *addr, const char *dev)
@@ -41,19 +40,12 @@ static int clean_addresses(void)
 /* Returns whether all routes and rules of vipd are gone. */
 static bool clean_routes(void)
 {
-    static const uint8_t MARKS[] = {ROUTE_MARK, GATEWAY_MARK, GATEWAY_MARK_BGP};
-    int last_err = link_local_sync_source_routes(false);
+    int err = marked_routes_sweep(nullptr, nullptr);
 
-    FOR_ALL(mark, MARKS) {
-        int err = gateway_flush_marked(*mark);
-        if (err < 0) {
-            last_err = err;
-        }
+    if (err < 0) {
+        fprintf(stderr, "vipd: cannot remove all routes and rules: %s\n", strerror(-err));
     }
-    if (last_err < 0) {
-        fprintf(stderr, "vipd: cannot remove all routes and rules: %s\n", strerror(-last_err));
-    }
-    return last_err >= 0;
+    return err == 0;
 }
 
 /* Returns whether the programs of services and the fences of both kinds are gone. */

@@ -52,7 +52,6 @@ struct host
     struct read_routes_job read_job;
 
     struct source_routes_job source_job;
-    struct job remove_source_routes_job;
     struct timer source_timer;
     struct lasting_poll source_poll;
     int logged_source_result;
@@ -408,23 +407,14 @@ int host_open(struct host *host)
     return handles_start_lasting_poll(&host->source_poll, on_route_monitor_readable);
 }
 
-static void run_remove_source_routes_job(void *data)
-{
-    (void)!link_local_sync_source_routes(false); /* Nothing can be done about routes that stay. */
-}
-
-void host_close(struct host *host, bool keeps_routes)
+void host_close(struct host *host, bool keeps_sysctls)
 {
     worker_cancel(host->context->workers[WORKER_KERNEL], &host->source_job.job);
     worker_cancel(host->context->workers[WORKER_KERNEL], &host->read_job.job);
     FOR_ALL(entry, host->linkdown_devs) {
-        if ((*entry)[0] != '\0') {
+        if ((*entry)[0] != '\0' && !keeps_sysctls) {
             set_linkdown_sysctl(host, *entry, *entry, false);
         }
-    }
-    if (host->source_job.result != 0 && !keeps_routes) {
-        host->remove_source_routes_job = (struct job){.work = run_remove_source_routes_job};
-        worker_queue(host->context->workers[WORKER_KERNEL], &host->remove_source_routes_job);
     }
     if (uv_is_active((uv_handle_t *)&host->source_poll)) {
         uv_poll_stop(&host->source_poll.handle);

@@ -27,9 +27,8 @@ void host_free(struct host *host);
  * errno. */
 NODISCARD int host_open(struct host *host);
 
-/* Undoes the module's changes to the host. With `keeps_routes`, the routes that keep the host from using a
- * VIP as its IPv6 source address stay for the next process. Otherwise a job of WORKER_KERNEL removes them. */
-void host_close(struct host *host, bool keeps_routes);
+/* Stops the module's jobs. It restores the host's sysctls, unless they are to stay for the next process. */
+void host_close(struct host *host, bool keeps_sysctls);
 
 /* Has a worker thread read the routes and rules again. */
 void host_refresh_routes(struct host *host);

@@ -12,6 +12,7 @@
 #include "daemon/vip/fence_expiry.h"
 #include "daemon/vip/input_filter.h"
 #include "daemon/vip/interim.h"
+#include "daemon/vip/sweep.h"
 #include "io/net/sockaddr.h"
 #include "table/timing.h"
 
@@ -495,10 +496,6 @@ static int open_routes(struct kernel *kernel)
     if (err != 0) {
         return err;
     }
-    err = vip_routes_open(kernel->deps.routes);
-    if (err != 0) {
-        return err;
-    }
     return bgp_open(kernel->deps.bgp);
 }
 
@@ -527,6 +524,7 @@ int kernel_open(struct kernel *kernel, bool is_member)
     if (err != 0) {
         return err;
     }
+    sweep_delete_bypasses(); /* They serve the local routes of kept connections, which N4 has just removed. */
     packet_fence_remove_earlier(kernel->deps.fence);
     kernel->may_fence_stored_vips = is_member && !kernel->context->config->witness;
     limit_waits_for_kernel(kernel);
@@ -589,9 +587,9 @@ void kernel_close(struct kernel *kernel)
     adopt_forget(kernel->deps.adopt);
     bgp_close(kernel->deps.bgp);
     netlink_cancel_renewal(kernel->context->netlink);
-    if (!kernel->left_behind) {
-        vip_routes_remove_all(kernel->deps.routes);
-    }
     host_close(kernel->deps.host, kernel->left_behind);
+    if (!kernel->left_behind && packet_fence_is_locked(kernel->deps.fence)) { /* Otherwise they may be another daemon's. */
+        sweep_delete_all(kernel->context);
+    }
     input_filter_close(kernel->input_filter, kernel->left_behind);
 }

@@ -10,6 +10,7 @@
 #include "daemon/bgp/bgp_file.h"
 #include "daemon/timer.h"
 #include "daemon/vip/objects.h"
+#include "daemon/vip/sweep.h"
 #include "io/net/gateway.h"
 #include "table/bgp.h"
 #include "table/vip/vip_texts.h"
@@ -26,10 +27,9 @@
 #define ROUTED_BUDGET_MS 8
 #define ROUTED_PAUSE_MS 1
 
-/*
- * The route of an anycast VIP that an earlier process left is kept this long while this process has no lease.
+/* The routes and rules of an earlier process wait this long for this process's table, and then for its lease.
  */
-#define ADOPTED_ROUTE_GRACE_MS 5000
+constexpr uint64_t ADOPTION_MS = 5000;
 
 /* The route of a disabled anycast VIP is kept at most this long while connections are being reset. */
 #define RESETS_WAIT_MAX_MS 1500
@@ -92,8 +92,8 @@ struct vip_routes
     struct lost_subnet lost[LOST_SUBNETS_MAX];
     int n_lost;
     char warning[WARNING_SIZE];
-    uint64_t opened_ms;
-    bool has_had_lease;
+    uint64_t created_ms;
+    bool has_adopted;   /* Every marked route and rule of an earlier process has an entry, or is deleted. */
     time_ns routed_ns;  /* how long the current pass has waited for the routes of routed VIPs */
     bool is_paused;     /* The current pass has left some routes of routed VIPs to the next pass. */
     bool awaits_kernel; /* The kernel has not answered a request of the current pass in time. */
@@ -738,17 +738,86 @@ void vip_routes_install(struct vip_routes *routes, int slot)
     reinstall_vip_routes_and_rules(routes, slot);
 }
 
-/* ---------------------------------------------------------------- A pass over all VIPs */
+/* ---------------------------------------------------------------- The routes and rules of an earlier process
+ */
 
-/* Returns whether a BGP route may have been left by an earlier process, and be needed by this process as soon
- * as it has its first lease. Deleting the route would withdraw it during a restart. */
-static bool awaits_first_lease(const struct vip_routes *routes, bool is_anycast, uint64_t now_ms)
+/* Deletes the marked routes and rules that have no entry. Returns false if the kernel is busy. */
+static bool delete_routes_and_rules_without_entry(const struct vip_routes *routes)
 {
-    if (routes->has_had_lease || now_ms >= routes->opened_ms + ADOPTED_ROUTE_GRACE_MS) {
-        return false;
+    AUTO_FREE uint64_t *digests = daemon_alloc(((size_t)routes->n_entries + 1) * sizeof(uint64_t));
+
+    for (int i = 0; i < routes->n_entries; i++) {
+        const struct kernel_object *object = &routes->entries[i].object;
+
+        digests[i] = vip_object_is_rule(object->kind)
+                         ? gateway_digest_rule(&object->rule, object->gateway.family)
+                         : gateway_digest_route(&object->gateway);
     }
-    return is_anycast || !routes->context->caught_up;
+    return sweep_delete_unlisted(routes->context, digests, (size_t)routes->n_entries);
 }
+
+/* Creates the entry of a route or rule without adding it to the kernel. It stays with its VIP's address. If
+ * it has no such address, it waits for this process's first lease. */
+static void adopt_route_or_rule(const struct object_owner *owner, const struct vip_object *object,
+                                bool has_address)
+{
+    struct kernel_object resolved;
+
+    if (!resolve_route_or_rule(owner, object, &resolved)) {
+        return;
+    }
+    struct route_entry *entry = find_or_create_entry(owner->routes, &resolved);
+    if (entry != nullptr && (!has_address || resolved.vip.family == 0)) {
+        entry->delete_at_ms = daemon_now_ms() + ADOPTION_MS;
+    }
+}
+
+static void adopt_route_or_rule_of_address(void *ud, const struct vip_object *object)
+{
+    adopt_route_or_rule(ud, object, true);
+}
+
+static void adopt_routes_and_rules_of_vip(struct vip_routes *routes, const struct vip *vip)
+{
+    bool has_address = context_host_has_vip(routes->context, vip);
+    bool is_anycast = vip_is_everywhere(vip) && (has_address || vip_routes_is_announcer(routes, vip));
+    const struct link *link = has_address || is_anycast ? find_vip_link(routes, vip) : nullptr;
+
+    if (link == nullptr) {
+        return;
+    }
+    struct object_owner owner = {.routes = routes, .vip = vip->address.addr, .dev = link->name};
+    const struct vip_objects_input input = make_vip_objects_input(routes, vip, link, true);
+
+    if (has_address) {
+        vip_objects_list(&input, adopt_route_or_rule_of_address, &owner);
+    }
+    if (is_anycast) {
+        struct vip_object object;
+        vip_object_make_bgp_route(&input, &object);
+        adopt_route_or_rule(&owner, &object, false);
+    }
+}
+
+/* Keeps the routes and rules that the table lists for the addresses on this host, and deletes all others that
+ * an earlier process has left. A busy kernel makes the next pass repeat that. */
+static void adopt_routes_and_rules_if_due(struct vip_routes *routes)
+{
+    const struct context *context = routes->context;
+    bool knows_vips = context->caught_up && own_report_get(routes->deps.own_report)->n_links > 0;
+
+    if (routes->has_adopted || (!knows_vips && daemon_now_ms() < routes->created_ms + ADOPTION_MS)) {
+        return;
+    }
+    FOR_USED_VIPS(slot, vip, context->table) {
+        adopt_routes_and_rules_of_vip(routes, vip);
+    }
+    /* After a lookup that has not ended, an entry may be missing. The requester then refuses the sweep too.
+     */
+    routes->has_adopted = delete_routes_and_rules_without_entry(routes);
+}
+
+/* ---------------------------------------------------------------- A pass over all VIPs */
 
 /* Returns whether the object is the route of a subnet whose primary IPv4 address may still be a VIP. The
  * host's own address gets its route from the kernel only when the last such VIP has become a /32. */
@@ -791,14 +860,9 @@ static bool must_keep_entry(struct vip_routes *routes, struct route_entry *entry
     const struct kernel_object *object = &entry->object;
     int slot = table_vip_by_addr(context->table, &object->vip);
     uint64_t now_ms = daemon_now_ms();
-    bool is_bgp_route = object->kind == VIP_OBJECT_BGP_ROUTE;
-    bool is_anycast = is_bgp_route && slot != SLOT_NONE && vip_is_everywhere(&context->table->vips[slot]);
+    bool is_anycast = object->kind == VIP_OBJECT_BGP_ROUTE && slot != SLOT_NONE &&
+                      vip_is_everywhere(&context->table->vips[slot]);
 
-    if (is_bgp_route && awaits_first_lease(routes, is_anycast, now_ms)) {
-        timer_start_unless_due_sooner(&routes->repair_timer, run_repair,
-                                      routes->opened_ms + ADOPTED_ROUTE_GRACE_MS - now_ms);
-        return true;
-    }
     if (is_anycast && !context->table->vips[slot].settings.enabled) {
         return awaits_connection_resets(routes, entry, slot);
     }
@@ -990,9 +1054,7 @@ void vip_routes_reconcile(struct vip_routes *routes)
     if (context_is_stopping(context) || adopt_count_earlier_addresses(routes->deps.adopt) > 0) {
         return;
     }
-    if (core_is_leased(context->core, now)) {
-        routes->has_had_lease = true;
-    }
+    adopt_routes_and_rules_if_due(routes);
     routes->routed_ns = 0;
     routes->is_paused = false;
     routes->awaits_kernel = false;
@@ -1125,6 +1187,7 @@ struct vip_routes *vip_routes_new(const struct context *context, const struct vi
     routes->deps = *deps;
     routes->ops = ops;
     routes->ud = ud;
+    routes->created_ms = daemon_now_ms();
     timer_init(&routes->repair_timer, context, routes);
     timer_init(&routes->pause_timer, context, routes);
     return routes;
@@ -1133,58 +1196,4 @@ struct vip_routes *vip_routes_new(const struct context *context, const struct vi
 void vip_routes_free(struct vip_routes *routes)
 {
     free(routes);
-}
-
-/* Creates an entry for a subnet route of an earlier process. Returns false if the list is full. */
-static bool adopt_subnet_route(void *ud, const struct route *route)
-{
-    struct vip_routes *routes = ud;
-    const char *dev = mirror_name(netlink_mirror(routes->context->netlink), route->ifindex);
-    const struct object_owner owner = {.routes = routes, .dev = dev};
-    struct vip_object object;
-    struct kernel_object resolved;
-
-    vip_object_make_subnet_route(&route->subnet, &object);
-    (void)resolve_route_or_rule(&owner, &object, &resolved); /* Resolving a subnet route cannot fail. */
-    return find_or_create_entry(routes, &resolved) != NULL;
-}
-
-/* Creates an entry for a BGP route of an earlier process. A later pass keeps or deletes the route. */
-static void adopt_bgp_route(void *ud, const struct gateway *gateway)
-{
-    struct vip_routes *routes = ud;
-    struct kernel_object object;
-
-    memset(&object, 0, sizeof object);
-    object.vip = gateway->route.to.addr;
-    object.kind = VIP_OBJECT_BGP_ROUTE;
-    memcpy(&object.gateway, gateway, sizeof object.gateway);
-    (void)find_or_create_entry(routes, &object); /* The list has capacity for the routes of all VIPs. */
-}
-
-int vip_routes_open(struct vip_routes *routes)
-{
-    routes->opened_ms = daemon_now_ms();
-
-    /* The routes and rules that an earlier process added with GATEWAY_MARK are deleted. This process does not
-     * know its VIPs yet, so it cannot tell which of them are still needed. */
-    (void)log_error(LOG_NETLINK, "routes", gateway_flush_marked(GATEWAY_MARK));
-
-    int err = gateway_for_each_host_route(GATEWAY_MARK_BGP, adopt_bgp_route, routes);
-    if (err != 0) {
-        return err;
-    }
-    err = route_for_each_hop(4, ROUTE_TABLE_MAIN, ROUTE_MARK, adopt_subnet_route, routes);
-    if (err != 0) {
-        return err;
-    }
-    return route_for_each_hop(6, ROUTE_TABLE_MAIN, ROUTE_MARK, adopt_subnet_route, routes);
-}
-
-void vip_routes_remove_all(struct vip_routes *routes)
-{
-    FOR_FIRST(entry, routes->entries, routes->n_entries) {
-        (void)!delete_route_or_rule(
-            routes, &entry->object); /* After an error, the next start or `vipd --clean` deletes it. */
-    }
 }

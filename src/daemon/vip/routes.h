@@ -49,13 +49,6 @@ struct vip_routes *vip_routes_new(const struct context *context, const struct vi
                                   const struct vip_routes_ops *ops, void *ud);
 void vip_routes_free(struct vip_routes *routes);
 
-/* Adopts the subnet routes and the routes for BGP that an earlier process left, and deletes its other routes
- * and rules. Returns 0 or a negative errno. */
-NODISCARD int vip_routes_open(struct vip_routes *routes);
-
-/* Deletes all routes and rules of VIPs. */
-void vip_routes_remove_all(struct vip_routes *routes);
-
 /*
  * Sets the subnets in which an interface has just lost its address. vipd provides their routes in place of
  * the host, from the next vip_routes_reconcile() on.

@@ -5,7 +5,7 @@
  * route for the VIP. Only packets that arrive from that link are then delivered locally
  * (docs/design/kept-connections.md).
  *
- * The route and its rule have GATEWAY_MARK, so gateway_flush_marked() removes what a killed daemon has left.
+ * The route and its rule have GATEWAY_MARK, so marked_routes_sweep() removes what a killed daemon has left.
  * The functions may wait for the kernel's rtnl lock. */
 
 #include "base/addr.h"
@@ -13,6 +13,7 @@
 
 /* Each interface has a table, whose number is this one plus the interface's index. */
 #define BYPASS_TABLE_BASE 0x79000000u
+#define BYPASS_TABLE_MASK 0xff000000u
 
 struct bypass_route
 {

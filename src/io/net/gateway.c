@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "io/net/marked_routes.h"
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 
@@ -14,9 +15,6 @@
  * the route also wins over those from router advertisements.
  */
 #define IPV6_DEFAULT_METRIC 1
-
-/* A dump can miss entries while others are deleted, so a flush repeats until it finds nothing. */
-#define FLUSH_ROUNDS_MAX 16
 
 /*
  * Maps the kernel's errno to the result of gateway_set_route() and gateway_add_or_delete_rule(): adding an
@@ -201,7 +199,8 @@ static uint8_t choose_route_scope(const struct gateway *gateway)
     return competes_with_host_default_route(gateway) ? RT_SCOPE_SITE : RT_SCOPE_UNIVERSE;
 }
 
-static int add_or_delete_route(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason)
+/* Returns nullptr without memory. */
+static struct nl_msg *build_route_request(const struct gateway *gateway, bool adds)
 {
     const struct vip_route *route = &gateway->route;
     const uint32_t table = route->table != 0 ? route->table : RT_TABLE_MAIN;
@@ -220,16 +219,26 @@ static int add_or_delete_route(const struct gateway *gateway, bool adds, struct 
     const int add_flags = gateway->family == 6 ? NLM_F_CREATE | NLM_F_EXCL : NLM_F_CREATE;
     const int type = adds ? RTM_NEWROUTE : RTM_DELROUTE;
     const int flags = adds ? add_flags : 0;
-    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(type, flags, &header, sizeof header);
+    struct nl_msg *request = nlsock_new_message(type, flags, &header, sizeof header);
 
-    if (request == NULL) {
-        return -ENOMEM;
+    if (request != nullptr && put_route_attributes(request, gateway, table) < 0) {
+        nlsock_free_message(&request);
     }
-    int err = put_route_attributes(request, gateway, table);
-    if (err < 0) {
-        return err;
-    }
+    return request;
+}
+
+static int add_or_delete_route(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason)
+{
+    AUTO_NLMSG struct nl_msg *request = build_route_request(gateway, adds);
+
     return nlsock_send_change(request, ret_reason);
+}
+
+uint64_t gateway_digest_route(const struct gateway *gateway)
+{
+    AUTO_NLMSG struct nl_msg *request = build_route_request(gateway, true);
+
+    return request != nullptr ? marked_routes_digest_message(nlmsg_hdr(request)) : 0;
 }
 
 /* Clears the interface of each next hop for which the user named only a gateway. Returns whether any
@@ -361,8 +370,8 @@ nla_put_failure:
     return -EMSGSIZE;
 }
 
-int gateway_add_or_delete_rule(const struct vip_rule *rule, uint8_t family, bool adds,
-                               struct kernel_reason *ret_reason)
+/* Returns nullptr without memory. */
+static struct nl_msg *build_rule_request(const struct vip_rule *rule, uint8_t family, bool adds)
 {
     const struct fib_rule_hdr header = {
         .family = socket_family(family),
@@ -375,161 +384,25 @@ int gateway_add_or_delete_rule(const struct vip_rule *rule, uint8_t family, bool
     };
     const int type = adds ? RTM_NEWRULE : RTM_DELRULE;
     const int flags = adds ? NLM_F_CREATE | NLM_F_EXCL : 0;
-    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(type, flags, &header, sizeof header);
+    struct nl_msg *request = nlsock_new_message(type, flags, &header, sizeof header);
 
-    if (request == NULL) {
-        return -ENOMEM;
+    if (request != nullptr && put_rule_attributes(request, rule) < 0) {
+        nlsock_free_message(&request);
     }
-    int err = put_rule_attributes(request, rule);
-    if (err < 0) {
-        return err;
-    }
+    return request;
+}
+
+int gateway_add_or_delete_rule(const struct vip_rule *rule, uint8_t family, bool adds,
+                               struct kernel_reason *ret_reason)
+{
+    AUTO_NLMSG struct nl_msg *request = build_rule_request(rule, family, adds);
+
     return map_errno_to_gateway_result(nlsock_send_change(request, ret_reason), adds);
 }
 
-/* ------------------------------------------------------------------ listing marked routes */
-
-struct host_route_reader
+uint64_t gateway_digest_rule(const struct vip_rule *rule, uint8_t family)
 {
-    uint8_t mark;
-    gateway_host_route_fn *callback;
-    void *ud;
-};
+    AUTO_NLMSG struct nl_msg *request = build_rule_request(rule, family, true);
 
-static bool pass_host_route_to_callback(void *ud, const struct nlmsghdr *message)
-{
-    const struct host_route_reader *reader = ud;
-    struct parsed_route route;
-    struct gateway gateway;
-
-    if (!nlparse_route(message, &route) || route.header.rtm_protocol != reader->mark) {
-        return true;
-    }
-    if (route.header.rtm_type != RTN_UNICAST || (route.header.rtm_flags & RTM_F_CLONED) != 0) {
-        return true;
-    }
-    if (route.destination.addr.family == 0 || prefix_is_subnet(&route.destination) ||
-        route.hops[0].has_gateway) {
-        return true;
-    }
-    memset(&gateway, 0, sizeof gateway);
-    gateway.family = route.destination.addr.family;
-    gateway.mark = reader->mark;
-    gateway.ifindex[0] = route.hops[0].ifindex;
-    gateway.route.table = route.table == RT_TABLE_MAIN ? 0 : route.table;
-    gateway.route.priority = route.priority;
-    gateway.route.to = route.destination;
-    gateway.route.source = route.preferred_source;
-    gateway.route.scope = VIP_SCOPE_UNSPECIFIED;
-    gateway.route.n_hops = 1;
-    gateway.route.hops[0].weight = 1;
-    reader->callback(reader->ud, &gateway);
-    return true;
-}
-
-static int read_host_routes_of_family(uint8_t family, struct host_route_reader *reader)
-{
-    const struct rtmsg header = {.rtm_family = family, .rtm_protocol = reader->mark};
-    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETROUTE, 0, &header, sizeof header);
-
-    return nlsock_dump_family(request, 0, pass_host_route_to_callback, reader);
-}
-
-int gateway_for_each_host_route(uint8_t mark, gateway_host_route_fn *callback, void *ud)
-{
-    struct host_route_reader reader = {.mark = mark, .callback = callback, .ud = ud};
-
-    int err = read_host_routes_of_family(AF_INET, &reader);
-    if (err < 0) {
-        return err;
-    }
-    return read_host_routes_of_family(AF_INET6, &reader);
-}
-
-/* ------------------------------------------------------------------ deleting all marked routes and rules */
-
-/* The progress of deleting all routes or rules that have one protocol number. */
-struct flush_progress
-{
-    uint8_t mark;
-    unsigned n_removed; /* deletions in the current round */
-    int first_err;
-};
-
-static bool has_protocol_mark(const struct nlmsghdr *message, uint8_t mark)
-{
-    struct parsed_route route;
-    struct parsed_rule rule;
-
-    if (nlparse_route(message, &route)) {
-        return route.header.rtm_protocol == mark && (route.header.rtm_flags & RTM_F_CLONED) == 0;
-    }
-    return nlparse_rule(message, &rule) && rule.protocol == mark;
-}
-
-/*
- * Deletes a dumped route or rule if its protocol number is the one being flushed. The request repeats the
- * dumped message, so that it matches exactly that route or rule.
- */
-static bool delete_route_or_rule_if_marked(void *ud, const struct nlmsghdr *message)
-{
-    struct flush_progress *flush = ud;
-
-    if (!has_protocol_mark(message, flush->mark)) {
-        return true;
-    }
-    int type = message->nlmsg_type == RTM_NEWROUTE ? RTM_DELROUTE : RTM_DELRULE;
-    AUTO_NLMSG struct nl_msg *deletion =
-        nlsock_new_message(type, 0, nlmsg_data(message), (size_t)nlmsg_datalen(message));
-    int err = nlsock_send_change(deletion, NULL);
-    if (err == 0) {
-        flush->n_removed++;
-    } else if (flush->first_err == 0 && err != -ESRCH && err != -ENOENT) {
-        flush->first_err = err;
-    }
-    return true;
-}
-
-/*
- * Removes the routes (RTM_GETROUTE) or rules (RTM_GETRULE) of one address family whose protocol number is
- * `mark`.
- */
-static int flush_marked_routes_or_rules(int dump_type, uint8_t family, uint8_t mark)
-{
-    /* A struct rtmsg also serves as the header of a rule dump, because struct fib_rule_hdr has the same size
-     * and also begins with the family. The kernel filters only routes by protocol. */
-    const struct rtmsg header = {.rtm_family = family, .rtm_protocol = dump_type == RTM_GETROUTE ? mark : 0};
-    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(dump_type, 0, &header, sizeof header);
-    struct flush_progress flush = {.mark = mark};
-
-    for (int round = 0; round < FLUSH_ROUNDS_MAX; round++) {
-        flush.n_removed = 0;
-        int err = nlsock_dump_family(request, 0, delete_route_or_rule_if_marked, &flush);
-        if (err < 0) {
-            return err;
-        }
-        if (flush.n_removed == 0) {
-            break;
-        }
-    }
-    return flush.first_err;
-}
-
-int gateway_flush_marked(uint8_t mark)
-{
-    static const struct
-    {
-        int dump_type;
-        uint8_t family;
-    } LISTS[] = {
-        {RTM_GETRULE, AF_INET}, {RTM_GETRULE, AF_INET6}, {RTM_GETROUTE, AF_INET}, {RTM_GETROUTE, AF_INET6}};
-    int first_err = 0;
-
-    for (size_t i = 0; i < LENGTH(LISTS); i++) {
-        int err = flush_marked_routes_or_rules(LISTS[i].dump_type, LISTS[i].family, mark);
-        if (first_err == 0) {
-            first_err = err;
-        }
-    }
-    return first_err;
+    return request != nullptr ? marked_routes_digest_message(nlmsg_hdr(request)) : 0;
 }

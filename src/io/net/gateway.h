@@ -48,14 +48,8 @@ NODISCARD int gateway_set_route(const struct gateway *gateway, bool adds, struct
 NODISCARD int gateway_add_or_delete_rule(const struct vip_rule *rule, uint8_t family, bool adds,
                                          struct kernel_reason *ret_reason);
 
-typedef void gateway_host_route_fn(void *ud, const struct gateway *gateway);
-
-/* Calls `callback` for each on-link route to a single address, in any table, whose protocol number is `mark`.
- * Returns 0 or -errno. */
-NODISCARD int gateway_for_each_host_route(uint8_t mark, gateway_host_route_fn *callback, void *ud);
-
-/* Removes all rules, and the routes of all tables, whose protocol number is `mark`. Returns 0 or the first
- * -errno. */
-NODISCARD int gateway_flush_marked(uint8_t mark);
+/* Return the digest by which marked_routes_sweep() finds the route or rule in the kernel. They do no I/O. */
+uint64_t gateway_digest_route(const struct gateway *gateway);
+uint64_t gateway_digest_rule(const struct vip_rule *rule, uint8_t family);
 
 #endif

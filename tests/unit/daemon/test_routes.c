@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "netns.h"
+#include "daemon/vip/sweep.h"
 #include "daemon_bed.h"
 
 #define SHOW_SUBNET_ROUTES "ip route show proto 118"
@@ -56,13 +57,12 @@ static struct daemon_bed *open_fixture_with_netlink(void)
         requester_open(&bed->context.requester, &bed->loop, count_completed_timed_out_request, NULL), 0);
     assert_int_equal(netlink_init(&bed->context.netlink, &bed->loop, &(struct netlink_config){0}, &OPS, NULL),
                      0);
-    assert_int_equal(vip_routes_open(bed->modules.routes), 0);
     return bed;
 }
 
 static void close_fixture_with_netlink(struct daemon_bed *bed)
 {
-    vip_routes_remove_all(bed->modules.routes);
+    sweep_delete_all(&bed->context);
     netlink_close(bed->context.netlink);
     requester_close(bed->context.requester);
     uv_sem_destroy(&rtnl_lock);

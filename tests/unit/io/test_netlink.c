@@ -16,6 +16,7 @@
 #include <uv.h>
 
 #include "io/net/gateway.h"
+#include "io/net/marked_routes.h"
 #include "io/net/netlink.h"
 #include "io/net/netlink_private.h"
 #include "table/lookup.h"
@@ -640,8 +641,9 @@ static void test_path_removed(void **state)
     int calls = fx->path_calls;
     assert_int_equal(gateway_set_route(&own, true, NULL), 0);
     assert_int_equal(gateway_set_route(&own, false, NULL), 0);
-    assert_int_equal(gateway_flush_marked(ROUTE_MARK), 0);
-    sh("ip route add 10.1.0.0/16 dev v0 proto 118 && ip -6 route add fd01::/64 dev v0 proto 118 && ip addr add 10.0.0.77/24 dev v0");
+    assert_int_equal(marked_routes_sweep(nullptr, nullptr), 0);
+    sh("ip route add 10.1.0.0/16 dev v0 proto 118 && ip -6 route add fd01::/64 dev v0 proto 118 && ip route add default via 10.0.0.9 table 9 proto 119 &&"
+       " ip rule add from 10.1.0.50 table 9 protocol 119 && ip addr add 10.0.0.77/24 dev v0");
     assert_true(run_until(seen_present, "10.0.0.77") >= 0);
     assert_int_equal(fx->path_calls, calls);
     for (size_t i = 0; i < sizeof(GONE) / sizeof(GONE[0]); i++) {

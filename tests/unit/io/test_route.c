@@ -12,6 +12,7 @@
 #include <net/if.h>
 
 #include "io/net/gateway.h"
+#include "io/net/marked_routes.h"
 #include "io/net/route.h"
 
 /* ------------------------------------------------------------------ syntax errors */
@@ -265,7 +266,7 @@ static void test_lookup_finds_the_local_route_of_an_ipv6_address(void **state)
 }
 
 /*
- * gateway_flush_marked() removes the routes and rules that a killed daemon has left behind. It keeps the
+ * marked_routes_sweep() removes the routes and rules that a killed daemon has left behind. It keeps the
  * host's own routes and rules, even if they are otherwise identical.
  */
 static void test_flush_removes_only_routes_and_rules_added_by_vipd(void **state)
@@ -292,11 +293,56 @@ static void test_flush_removes_only_routes_and_rules_added_by_vipd(void **state)
     struct vip_rule same = parse_policy_rule("from 10.0.0.50 table 100");
     assert_int_equal(gateway_add_or_delete_rule(&same, 4, false, NULL), 0);
     assert_true(says("ip rule", "32000:\tfrom 10.0.0.50 lookup 100\n"));
-    assert_int_equal(gateway_flush_marked(GATEWAY_MARK), 0);
+    assert_int_equal(marked_routes_sweep(nullptr, nullptr), 0);
     char *after = output(SHOW_ROUTES_AND_RULES);
     assert_string_equal(after, before);
     free(after);
     free(before);
+}
+
+static bool has_digest(void *ud, const struct marked_route *found)
+{
+    return found->digest == *(const uint64_t *)ud;
+}
+
+/* Adds the case with this number, counting the routes and then the rules. Returns its digest. */
+static uint64_t add_route_or_rule(size_t number)
+{
+    if (number < LENGTH(ROUTES)) {
+        struct gateway gateway = parse_gateway_route(ROUTES[number].text, ROUTES[number].family);
+        assert_true(gateway_set_route(&gateway, true, nullptr) >= 0);
+        return gateway_digest_route(&gateway);
+    }
+    const struct kernel_case *row = &RULES[number - LENGTH(ROUTES)];
+    struct vip_rule rule = parse_policy_rule(row->text);
+    assert_true(gateway_add_or_delete_rule(&rule, row->family, true, nullptr) >= 0);
+    return gateway_digest_rule(&rule, row->family);
+}
+
+/* A restarted daemon knows a route or rule only by its table, and must recognize it in the kernel's listing.
+ */
+static void test_sweep_keeps_exactly_the_route_or_rule_with_a_digest(void **state)
+{
+    constexpr size_t N_CASES = LENGTH(ROUTES) + LENGTH(RULES);
+
+    (void)state;
+    if (!netns_available()) {
+        skip();
+    }
+    set_up_veth_pair();
+    free(list_routes_once_stable());
+    for (size_t number = 0; number < N_CASES; number++) {
+        uint64_t digest = add_route_or_rule(number);
+        char *before = output(SHOW_ROUTES_AND_RULES);
+
+        (void)add_route_or_rule((number + 2) % N_CASES);
+        assert_int_equal(marked_routes_sweep(has_digest, &digest), 0);
+        char *after = output(SHOW_ROUTES_AND_RULES);
+        assert_string_equal(after, before);
+        free(after);
+        free(before);
+        assert_int_equal(marked_routes_sweep(nullptr, nullptr), 0);
+    }
 }
 
 int main(void)
@@ -306,6 +352,7 @@ int main(void)
         cmocka_unit_test(test_route_in_missing_vrf_is_not_added),
         cmocka_unit_test(test_routes_and_rules_are_added_once_and_removed),
         cmocka_unit_test(test_flush_removes_only_routes_and_rules_added_by_vipd),
+        cmocka_unit_test(test_sweep_keeps_exactly_the_route_or_rule_with_a_digest),
         cmocka_unit_test(test_route_lookup_detects_strict_rp_filter),
         cmocka_unit_test(test_lookup_finds_the_local_route_of_an_ipv6_address),
     };
