@@ -577,7 +577,7 @@ static void use_stored_table(void *ud, const struct table *table)
     core_use_stored_table(dispatcher_core(d->dispatcher), table);
 }
 
-#define READY_WAIT_MAX_MS 2000
+#define READY_WAIT_MAX_MS 3000
 #define READY_POLL_MS 5
 
 /* A restart is complete only once the node acks heartbeats again. Until then, the restart of another voter could cost the quorum.

@@ -164,7 +164,7 @@ void core_announce_restart(struct core *core, time_ns now);
 void core_cancel_restart(struct core *core);
 /* Returns whether the leader and a majority have acknowledged the announcement, or no ack is to be expected. */
 bool core_restart_is_known(const struct core *core, time_ns now);
-/* Returns whether this node has the longer lease for its restart, or none is to be expected. */
+/* Returns whether all nodes that need one have the longer lease for this node's restart, or none is to be expected. */
 bool core_restart_has_longer_lease(const struct core *core, time_ns now);
 
 /* The longest delay of the last minute that any node tells of, and whose it is; cause DELAY_NONE: there was none. */

@@ -236,6 +236,11 @@ uint32_t timing_get_ceiling_ms(const struct table *table)
     return timing_is_per_node(table) ? get_slowest_promise_ms(table) : 0;
 }
 
+uint32_t timing_get_restart_ms(const struct table *table)
+{
+    return MAX(timing_get_ceiling_ms(table), TIMING_RESTART_MS);
+}
+
 uint32_t timing_get_longest_promise_ms(const struct table *table)
 {
     uint32_t ceiling_ms = MAX(timing_get_ceiling_ms(table), table->timing_change.ceiling_ms);

@@ -13,7 +13,7 @@
 #define TIMING_INTERVAL_MIN_MS 5u
 #define TIMING_INTERVAL_MAX_MS 60000u
 #define TIMING_MAX_MS 600000u /* A lease of more than ten minutes would be useless for failover. */
-/* A daemon that has announced its restart may send no heartbeats for this long. */
+/* A daemon that has announced its restart may send no heartbeats for at least this long. */
 #define TIMING_RESTART_MS 2000u
 
 /* A daemon measures its delays for this long before it requests a short lease. */
@@ -73,6 +73,10 @@ const struct timing *timing_get_base(const struct table *table);
 
 /* Returns the longest promise that a node can request, or 0 if nodes make no requests. */
 uint32_t timing_get_ceiling_ms(const struct table *table);
+
+/* Returns how long the other nodes wait for a daemon that has announced its restart, and the length of the
+ * promises that bridge it. */
+uint32_t timing_get_restart_ms(const struct table *table);
 
 /* Returns the longest promise by which any voter may still be bound (rule V2). */
 uint32_t timing_get_longest_promise_ms(const struct table *table);

@@ -8,6 +8,7 @@
 #include "daemon/vip/interim.h"
 #include "io/net/announcer.h"
 #include "table/pair.h"
+#include "table/timing.h"
 #include "table/vip/vmac.h"
 
 #define BATCH_MAX NETLINK_RENEW_MAX
@@ -303,8 +304,9 @@ static uint32_t compute_lifetime_s(const struct addresses *addresses)
     if (!packet_fence_exists(addresses->deps.fence)) {
         return base_s;
     }
+    const struct table *table = addresses->context->table;
     uint64_t needed_ms =
-        compute_renewal_interval_ms(addresses) + addresses->context->table->timing.promise_ms;
+        compute_renewal_interval_ms(addresses) + MAX(table->timing.promise_ms, timing_get_restart_ms(table));
     return MAX(base_s, (uint32_t)((needed_ms + 999) / 1000));
 }
 

@@ -445,7 +445,7 @@ void kernel_caught_up(struct kernel *kernel)
     if (adopt_count_earlier_addresses(kernel->deps.adopt) > 0 && adopt_table_agrees_with_kernel(kernel->deps.adopt)) {
         kernel->keeps_earlier_fence = true;
         kernel->voters_index_at_catch_up = kernel->context->table->voters_index;
-        timer_start(&kernel->replace_timer, on_replace_timer, MAX(kernel->context->table->timing.promise_ms, TIMING_RESTART_MS));
+        timer_start(&kernel->replace_timer, on_replace_timer, MAX(kernel->context->table->timing.promise_ms, timing_get_restart_ms(kernel->context->table)));
     } else {
         packet_fence_attach(kernel->deps.fence);
     }

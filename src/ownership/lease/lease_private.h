@@ -150,7 +150,7 @@ void restart_note_heartbeat(struct core *core, int node, const struct heartbeat 
 time_ns restart_get_grace_period(const struct core *core, int node);
 /* Returns whether voters may grant the lease for a restart without a log entry. */
 bool restart_fits_ceiling(const struct core *core);
-/* Returns whether the node should get a longer lease if it restarts. */
+/* Returns whether a restart of the node needs a longer lease, for itself or for nodes that depend on its acks. */
 bool restart_needs_longer_lease(const struct core *core, int node, time_ns now);
 
 /* ---------------------------------------------------------------- slew.c */

@@ -197,9 +197,11 @@ static time_ns get_requested_promise(const struct core *core, int node, time_ns 
     if (core->table->nodes[core->slot].identity == 0) {
         return core_promise(core);
     }
-    if (restart_is_announced(core, node) && restart_fits_ceiling(core) &&
-        restart_needs_longer_lease(core, node, now)) {
-        return TIMING_RESTART_MS * MS;
+    /* The next process of this voter has to assume the ceiling anyway (rule V2). */
+    bool bridges_restart = restart_is_announced(core, core->slot) ||
+                           (restart_is_announced(core, node) && restart_needs_longer_lease(core, node, now));
+    if (bridges_restart && restart_fits_ceiling(core)) {
+        return timing_get_ceiling_ms(core->table) * MS;
     }
     return core_get_promise_ms(core, node) * MS;
 }
@@ -207,7 +209,8 @@ static time_ns get_requested_promise(const struct core *core, int node, time_ns 
 /* Returns the length of the promise that this voter makes to `node` now (rule V1). */
 time_ns pace_get_promise_length(const struct core *core, int node, time_ns now)
 {
-    bool restarts = get_timing_change(core)->open && restart_is_announced(core, node);
+    bool restarts = get_timing_change(core)->open &&
+                    (restart_is_announced(core, node) || restart_is_announced(core, core->slot));
     bool lenient = now < core->pace.lenient_by && (uses_previous_timing(core, node) || restarts);
     time_ns requested = get_requested_promise(core, node, now);
 

@@ -3,8 +3,9 @@
  *
  * The other nodes then tolerate missing heartbeats for a grace period, so that its VIPs do not move. That
  * only delays the fencing of the node. The voters also give the node a lease that lasts for the grace period,
- * so that its kernel goes on answering for its VIPs. If the timing allows no such promise, the leader first
- * adds a log entry. It is handled as a change of the timing, whose rules make the promise safe (pace.c).
+ * so that its kernel goes on answering for its VIPs. A voter that restarts makes the same promise to all
+ * nodes, whose leases then do without its acks. If the timing allows no such promise, the leader first adds a
+ * log entry. It is handled as a change of the timing, whose rules make the promise safe (pace.c).
  */
 
 #include "ownership/lease/lease_private.h"
@@ -12,7 +13,6 @@
 #include "table/bgp.h"
 #include "table/timing.h"
 
-#define RESTART_GRACE_NS (TIMING_RESTART_MS * MS)
 /*
  * If a disk's sync takes longer than this, the leader does not propose the longer lease for a restart. The
  * restarting daemon waits only one second for that lease, and the log entry may have to wait for one other
@@ -62,12 +62,54 @@ static bool serves_clients(const struct core *core, int node)
     return in_set(core->owners, node) || bgp_get_vip_families(core->table, node) != 0;
 }
 
+/* Returns whether the other voters that run are no majority without this node. */
+static bool is_needed_for_quorum(const struct core *core, int node, time_ns now)
+{
+    int n_others = 0;
+
+    FOR_BITS(voter, core->table->voters) {
+        n_others += voter != node && !core_silent(core, voter, now);
+    }
+    return in_set(core->table->voters, node) && n_others < majority_of(core->table->voters);
+}
+
+/* Returns the nodes that serve clients, and whose usual lease would end in a restart of `restarting`. */
+static uint64_t find_endangered_nodes(const struct core *core, int restarting, time_ns now)
+{
+    bool ends_quorum = is_needed_for_quorum(core, restarting, now);
+    uint64_t nodes = 0;
+
+    FOR_MEMBERS_OF(node, member, core) {
+        bool is_running = member->status == NODE_ADMITTED && !core_silent(core, node, now);
+        bool is_affected = node == restarting || (ends_quorum && is_running);
+
+        /* A promise that a node has requested stays a little below the ceiling. */
+        bool is_short = core_get_promise_ms(core, node) + core->table->timing.interval_ms <=
+                        timing_get_restart_ms(core->table);
+        if (is_affected && is_short && serves_clients(core, node)) {
+            nodes |= UINT64_C(1) << node;
+        }
+    }
+    return nodes;
+}
+
 bool restart_needs_longer_lease(const struct core *core, int node, time_ns now)
 {
-    if (core_get_promise_ms(core, node) >= TIMING_RESTART_MS || !serves_clients(core, node)) {
+    if (find_endangered_nodes(core, node, now) == 0) {
         return false;
     }
     return restart_fits_ceiling(core) || !has_slow_disk(core, core->table->voters | 1ull << node, now);
+}
+
+/* Another node has its longer promise once this voter has answered one of its heartbeats with it. */
+static bool has_longer_lease(const struct core *core, int node, time_ns now)
+{
+    time_ns usual_end = now + MAX(core_promise(core), core_get_promise_ms(core, node) * MS);
+
+    if (node == core->slot) {
+        return core->lease.end > usual_end;
+    }
+    return core->hearing[node].heard >= core->restart_announced && core->voter.promised[node] > usual_end;
 }
 
 bool core_restart_has_longer_lease(const struct core *core, time_ns now)
@@ -75,7 +117,12 @@ bool core_restart_has_longer_lease(const struct core *core, time_ns now)
     if (!core_is_leased(core, now) || !restart_needs_longer_lease(core, core->slot, now)) {
         return true;
     }
-    return core->lease.end > now + MAX(core_promise(core), core_get_promise_ms(core, core->slot) * MS);
+    FOR_BITS(node, find_endangered_nodes(core, core->slot, now)) {
+        if (!has_longer_lease(core, node, now)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool core_restart_is_known(const struct core *core, time_ns now)
@@ -95,7 +142,7 @@ void restart_note_heartbeat(struct core *core, int node, const struct heartbeat 
     struct hearing *hearing = &core->hearing[node];
 
     if (heartbeat->restarts) {
-        hearing->restart_until = now + RESTART_GRACE_NS;
+        hearing->restart_until = now + timing_get_restart_ms(core->table) * MS;
     } else if (heartbeat->lease_ms > 0) {
         hearing->restart_until = 0;
     }

@@ -167,7 +167,7 @@ static bool fits_into_heartbeat(const struct core *core, int node, const struct 
     if (pair_get_arbiter_kind(&core->table->pair) != ARBITER_NONE) {
         return false; /* A late ack would leave the other node less time to ask the arbiter. */
     }
-    if (!core->voted || !in_set(core->table->voters, node) || heartbeat->restarts) {
+    if (!core->voted || !in_set(core->table->voters, node) || heartbeat->restarts || restart_is_announced(core, core->slot)) {
         return false;
     }
     if ((answer->n_released > 0 || answer->partial_node != 0) && released_voter_needs_relay(core, heartbeat)) {

@@ -8,7 +8,7 @@ from systemd_hosts import systemd_hosts
 
 pytestmark = [pytest.mark.weight(2), pytest.mark.skipif(not HAS_TCX, reason="this kernel has no tcx")]
 
-READY_WAIT_MAX_S = 2
+READY_WAIT_MAX_S = 3
 
 
 def measure_activation_s(host):

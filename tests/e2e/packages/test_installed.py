@@ -33,7 +33,7 @@ def test_installation_is_complete_and_uses_its_prefix(tmp_path):
     # KillMode lets user hooks finish, and ExecReload reloads the key file. After=network.target keeps a slow
     # link from delaying the start. CPUWeight puts the daemon into a cpu cgroup, in which its processor use
     # can be limited.
-    for line in ("KillMode=mixed", 'ExecReload=/bin/sh -c "kill -HUP $MAINPID"', "After=network.target", "CPUWeight=100"):
+    for line in ("KillMode=mixed", 'ExecReload=/bin/sh -c "kill -HUP $MAINPID"', "After=network.target", "CPUWeight=1000"):
         assert line in unit.splitlines(), line
     assert "/opt/vipd/share/doc/vipd" in (top / "share/man/man8/vipd.8").read_text()
     for file in ("sbin/vipd", "bin/vipctl", "lib/sysusers.d/vipd.conf", "lib/systemd/system/vipd-metrics.timer", "share/man/man1/vipctl.1",

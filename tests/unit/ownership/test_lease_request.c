@@ -505,7 +505,7 @@ static void test_a_restart_needs_no_log_entry(void **state)
     struct bed *bed = *state;
 
     core_announce_restart(bed->core, bed->now);
-    assert_int_equal(pace_get_promise_length(bed->core, 0, bed->now), TIMING_RESTART_MS * MS);
+    assert_int_equal(pace_get_promise_length(bed->core, 0, bed->now), CEILING_MS * MS);
     assert_false(bed->table->timing_change.open);
 }
 

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
+#include "table/timing.h"
 
 #define NODE_B 1
 #define NODE_C 2
@@ -161,6 +162,54 @@ static void test_node_that_only_forwards_for_a_vip_waits_for_the_longer_lease(vo
     assert_false(core_restart_has_longer_lease(bed->core, bed->now));
 }
 
+/* Gives node b a VIP and this node a lease, with automatic timing. Node c has been silent for a second. */
+static void serve_beside_dead_node(struct bed *bed)
+{
+    bed->table->settings.range = timing_range_default();
+    bed_move(bed, bed_vip(bed, 0), NODE_B);
+    bed_applied(bed);
+    bed_at(bed, 4000);
+    bed_heard(bed, NODE_B);
+    bed_acked(bed, NODE_B);
+    assert_true(core_is_leased(bed->core, bed->now));
+}
+
+static void test_voter_that_is_needed_for_the_quorum_leaves_the_longest_promise_behind(void **state)
+{
+    struct bed *bed = *state;
+
+    serve_beside_dead_node(bed);
+    bed_at(bed, 4010);
+    core_announce_restart(bed->core, bed->now);
+    assert_false(core_restart_has_longer_lease(bed->core, bed->now));
+
+    assert_in_range(send_heartbeat_and_get_lease_ms(bed, NODE_B, false), 2900,
+                    timing_get_ceiling_ms(bed->table));
+    assert_true(core_restart_has_longer_lease(bed->core, bed->now));
+}
+
+static void test_voter_that_is_not_needed_for_the_quorum_waits_for_nobody(void **state)
+{
+    struct bed *bed = *state;
+
+    serve_beside_dead_node(bed);
+    bed_heard(bed, NODE_C);
+    bed_at(bed, 4010);
+    core_announce_restart(bed->core, bed->now);
+    assert_true(core_restart_has_longer_lease(bed->core, bed->now));
+}
+
+static void test_fixed_timing_needs_the_log_entry_for_a_restarting_voters_promises(void **state)
+{
+    struct bed *bed = *state;
+    uint32_t usual_ms = send_heartbeat_and_get_lease_ms(bed, NODE_B, false);
+
+    core_announce_restart(bed->core, bed->now);
+    assert_int_equal(send_heartbeat_and_get_lease_ms(bed, NODE_B, false), usual_ms);
+    commit_restart_entry(bed);
+    assert_in_range(send_heartbeat_and_get_lease_ms(bed, NODE_B, false), 1900, 2000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -179,6 +228,14 @@ int main(void)
             tear_down_core),
         cmocka_unit_test_setup_teardown(test_node_that_only_forwards_for_a_vip_waits_for_the_longer_lease,
                                         set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(
+            test_voter_that_is_needed_for_the_quorum_leaves_the_longest_promise_behind, set_up_three_voters,
+            tear_down_core),
+        cmocka_unit_test_setup_teardown(test_voter_that_is_not_needed_for_the_quorum_waits_for_nobody,
+                                        set_up_three_voters, tear_down_core),
+        cmocka_unit_test_setup_teardown(
+            test_fixed_timing_needs_the_log_entry_for_a_restarting_voters_promises, set_up_three_voters,
+            tear_down_core),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

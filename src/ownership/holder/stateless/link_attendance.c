@@ -34,6 +34,9 @@ bool link_attendance_is_node_leased(const struct core *core, int node, time_ns n
         return link_has_quorum_lease(core, now);
     }
     const struct hearing *hearing = &core->hearing[node];
+    if (now < hearing->restart_until && !hearing->last.restarts) {
+        return true; /* The new process reports no lease yet, but its kernel has that of the old one. */
+    }
     return hearing->heard != 0 && now < hearing->heard + hearing->last.lease_ms * MS;
 }
 
