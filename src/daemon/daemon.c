@@ -574,7 +574,9 @@ static void use_stored_table(void *ud, const struct table *table)
 
     d->stored_table = table;
     copy_context(d);
-    core_use_stored_table(dispatcher_core(d->dispatcher), table);
+    uint32_t n_earlier = 0;
+    const struct addr *earlier = adopt_select_addresses(d->modules.adopt, true, &n_earlier);
+    core_use_stored_table(dispatcher_core(d->dispatcher), table, earlier, n_earlier, daemon_now());
 }
 
 #define READY_WAIT_MAX_MS 3000

@@ -328,7 +328,8 @@ static void run_state_machine_step(struct dispatcher *dispatcher, struct event *
         kernel_replace_earlier_fence(dispatcher->modules->kernel);
     }
     if (catches_up) {
-        adopt_fill_event(dispatcher->modules->adopt, event);
+        event->disk.earlier =
+            adopt_select_addresses(dispatcher->modules->adopt, false, &event->disk.n_earlier);
     }
     core_step(dispatcher->core, event, actions);
     if (catches_up) {

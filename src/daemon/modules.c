@@ -38,11 +38,13 @@ static bool should_try_stored_table(const struct modules *modules)
     if (context->caught_up || modules->has_tried_stored_table || context->phase != PHASE_RUNNING) {
         return false;
     }
-    if (context->config->witness || !storage_is_member(modules->storage) ||
-        adopt_count_earlier_addresses(modules->adopt) > 0) {
+    bool expects_log =
+        core_leader(context->core) != 0 && daemon_wall_ms() < context->started_ms + CATCH_UP_WAIT_MS;
+    if (expects_log || !storage_is_member(modules->storage)) {
         return false;
     }
-    return core_leader(context->core) == 0 || daemon_wall_ms() >= context->started_ms + CATCH_UP_WAIT_MS;
+    return adopt_count_earlier_addresses(modules->adopt) == 0 ||
+           !adopt_needs_leader(modules->adopt, fsm_get_stored_table(modules->fsm));
 }
 
 void modules_use_stored_table_if_due(struct modules *modules)
@@ -51,9 +53,10 @@ void modules_use_stored_table_if_due(struct modules *modules)
         return;
     }
     modules->has_tried_stored_table = true;
-    struct table *table = build_stored_table(modules);
+    struct table *table = modules->context->config->witness ? NULL : build_stored_table(modules);
     if (table == NULL || !stateless_is_used(table)) {
         free(table);
+        adopt_remove_earlier_addresses(modules->adopt);
         return;
     }
     table->changed = STORED_TABLE_CHANGED;
@@ -61,6 +64,7 @@ void modules_use_stored_table_if_due(struct modules *modules)
     modules->ops->use_stored_table(modules->context->ud, table);
     kernel_table_changed(modules->kernel);
     begin_to_hold_vips(modules);
+    adopt_forget(modules->adopt);
     POST_EVENT(modules->context, EV_APPLIED);
 }
 

@@ -67,14 +67,6 @@ void core_replace_table(struct core *core, const struct table *table)
     note_ends(core);
 }
 
-void core_use_stored_table(struct core *core, const struct table *table)
-{
-    core->table = table;
-    core->has_stored_table = true;
-    core->seen_changed = NEVER;
-    note_ends(core);
-}
-
 bool core_has_stored_table(const struct core *core)
 {
     return core->has_stored_table;
@@ -89,6 +81,15 @@ static void stored_table_changed(struct core *core)
     agent_table_changed(core);
     health_table_changed(core);
     link_decision_table_changed(core);
+}
+
+void core_use_stored_table(struct core *core, const struct table *table, const struct addr *earlier, uint32_t n_earlier, time_ns now)
+{
+    core->table = table;
+    core->has_stored_table = true;
+    note_ends(core);
+    stored_table_changed(core);
+    agent_adopt_by_link(core, earlier, n_earlier, now);
 }
 
 /* Returns whether the event would make the core rely on its table for a promise, a lease or a log entry. */

@@ -47,8 +47,9 @@ void core_replace_table(struct core *core, const struct table *table);
 
 /* Gives a core that has not caught up the table of its whole log, which may have uncommitted entries. The core
  * then only serves stateless VIPs by the link's decision. It sends and accepts no heartbeats until
- * core_replace_table() gives it the live table again. EV_APPLIED comes next. */
-void core_use_stored_table(struct core *core, const struct table *table);
+ * core_replace_table() gives it the live table again. `earlier` has the addresses that an earlier process has left
+ * behind its packet fence. EV_APPLIED comes next. */
+void core_use_stored_table(struct core *core, const struct table *table, const struct addr *earlier, uint32_t n_earlier, time_ns now);
 bool core_has_stored_table(const struct core *core);
 
 /* What this node says of itself (ACT_REPORT), as last told by EV_LINKS. */

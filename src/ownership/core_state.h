@@ -171,6 +171,8 @@ struct link_watch
     enum link_stage stage;
     time_ns since; /* the start of the stage; in LINK_HOLDING, the last time at which the VIP was unattended */
 
+    bool is_adopted; /* An earlier process has left the address, and this one has not decided on it yet. */
+
     int holder; /* the member that was last known to hold the VIP, or SLOT_NONE */
     enum link_fitness holder_fitness;
     time_ns holder_since;

@@ -51,20 +51,37 @@ const struct table *stateless_get_vip_table(const struct sim_node *node)
     return node->uses_stored_table ? &state.stored[node->slot] : node->table;
 }
 
+static bool has_adopted_exclusive_address(const struct sim_node *node, const struct table *stored)
+{
+    address_set stateless = 0;
+
+    FOR_USED_VIPS(slot, vip, stored) {
+        if (stateless_applies_to_vip(stored, vip)) {
+            stateless |= ADDRESS_BIT(address_index(&vip->address.addr));
+        }
+    }
+    return (node->adopted & ~stateless) != 0;
+}
+
 void stateless_use_stored_table_if_due(struct sim_node *node)
 {
     struct table *stored = &state.stored[node->slot];
+    struct event earlier = {};
 
     if (!world.stateless || node->replica.caught_up || node->uses_stored_table || node->consensus == NULL ||
-        node->adopted != 0 || world.now < node->started_at + STORED_TABLE_AFTER_NS) {
+        world.now < node->started_at + STORED_TABLE_AFTER_NS) {
         return;
     }
     table_init(stored);
     table_copy(stored, yield_replay_log(node));
+    if (has_adopted_exclusive_address(node, stored)) {
+        return; /* The node waits for a leader, until kernel_adopt_late() removes the addresses. */
+    }
     stored->changed = UINT64_MAX - 1;
     node->uses_stored_table = true;
-    core_use_stored_table(node->core, stored);
     kernel_adopt_attach(node);
+    kernel_adopt_take(node, &earlier);
+    core_use_stored_table(node->core, stored, earlier.disk.earlier, earlier.disk.n_earlier, clock_own(node));
     kernel_table_changed(node);
     world_say(node->slot, "uses its stored table");
 }

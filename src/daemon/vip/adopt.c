@@ -1,19 +1,15 @@
-/* What an earlier run left in the kernel (N4): taken over where that is safe, removed where not.
+/* Adopts the addresses that an earlier process has left behind its packet fence (rule N4, and docs/design/restarts.md).
  *
- * Happy path: the earlier run died, or was told to make way for this one. Its addresses are still there, behind its fence,
- * which ends its lease whatever happens. They are left alone until this run's table has caught up. The core
- * learns of them in the very step in which it learns that it has caught up, and with this run's first lease its fence
- * takes the earlier one's place: nothing was removed and nobody had to learn anything. Failure modes: no fence in force on one of
- * the host's interfaces, or no data of this cluster: removed before the first word; an interface that appears meanwhile: removed then. Not caught up within the longest
- * lease: removed. An address that the table has no VIP for, or that another node owns: removed, by this file or by the core. */
+ * They stay untouched until this process has a table, and then go to the core, which removes those that it may not hold. This file removes
+ * them itself if an interface lacks the packet fence, if the node has no data of the cluster, or if no table will let the core hold them. */
 
 #include "daemon/vip/adopt.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/timer.h"
 #include "table/timing.h"
+#include "table/vip/stateless.h"
 
 struct adopt
 {
@@ -22,8 +18,7 @@ struct adopt
     struct fence_map *map;
     struct addr *earlier; /* addresses that the run before this one left, sorted; NULL = none (any more) */
     uint32_t n_earlier;
-    uint32_t adopt_ms; /* waited for the table: the longest lease that this node's file knows of, and then the table */
-    struct timer adopt_timer;
+    uint64_t opened_ms;
 };
 
 struct adopt *adopt_new(const struct context *context, const struct packet_fence *fence, struct fence_map *map)
@@ -33,7 +28,6 @@ struct adopt *adopt_new(const struct context *context, const struct packet_fence
     adopt->context = context;
     adopt->fence = fence;
     adopt->map = map;
-    timer_init(&adopt->adopt_timer, context, adopt);
     return adopt;
 }
 
@@ -107,17 +101,26 @@ void adopt_remove_earlier_addresses(struct adopt *adopt)
     }
 }
 
-static void on_adopt_timer(void *ud)
+static bool is_stateless_address(const struct table *table, const struct addr *addr)
 {
-    struct adopt *adopt = ud;
-    uint32_t longest_ms = adopt->context->table->cluster_id ? timing_get_longest_promise_ms(adopt->context->table) : 0;
+    int slot = table_vip_by_addr(table, addr);
 
-    if (!adopt->context->caught_up && longest_ms > adopt->adopt_ms) {
-        timer_start(&adopt->adopt_timer, on_adopt_timer, longest_ms - adopt->adopt_ms);
-        adopt->adopt_ms = longest_ms;
-    } else if (!adopt->context->caught_up) {
-        adopt_remove_earlier_addresses(adopt);
+    return slot != SLOT_NONE && stateless_applies_to_vip(table, &table->vips[slot]);
+}
+
+bool adopt_needs_leader(const struct adopt *adopt, const struct table *stored)
+{
+    uint32_t lease_ms = MAX(timing_get_longest_promise_ms(stored), timing_get_restart_ms(stored));
+
+    if (daemon_now_ms() >= adopt->opened_ms + lease_ms) {
+        return false;
     }
+    FOR_FIRST(addr, adopt->earlier, adopt->n_earlier) {
+        if (!is_stateless_address(stored, addr)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 int adopt_open(struct adopt *adopt, bool is_member)
@@ -148,8 +151,7 @@ int adopt_open(struct adopt *adopt, bool is_member)
     fence_map_add_adopted(adopt->map, adopt->earlier, n);
     qsort(adopt->earlier, n, sizeof *adopt->earlier, compare);
     log_write(LOG_ADOPT, "addresses=%u", n);
-    adopt->adopt_ms = MAX(adopt->context->config->timing.promise_ms, TIMING_RESTART_MS); /* The earlier run may have announced its restart. */
-    timer_start(&adopt->adopt_timer, on_adopt_timer, adopt->adopt_ms);
+    adopt->opened_ms = daemon_now_ms();
     return 0;
 }
 
@@ -159,6 +161,9 @@ bool adopt_table_agrees_with_kernel(const struct adopt *adopt)
     const struct table *table = context->table;
     int self = context_own_slot(context);
 
+    if (core_has_stored_table(context->core)) {
+        return true; /* Only stateless VIPs are left, which the link decides. */
+    }
     if (self == SLOT_NONE || table->nodes[self].status != NODE_ADMITTED) {
         return false;
     }
@@ -181,17 +186,17 @@ bool adopt_table_agrees_with_kernel(const struct adopt *adopt)
     return true;
 }
 
-void adopt_fill_event(struct adopt *adopt, struct event *event)
+const struct addr *adopt_select_addresses(struct adopt *adopt, bool only_stateless, uint32_t *ret_n)
 {
+    const struct table *table = adopt->context->table;
     uint32_t n = 0;
-    timer_stop(&adopt->adopt_timer);
+
     for (uint32_t i = 0; i < adopt->n_earlier; i++) {
         struct addr addr = adopt->earlier[i];
         if (!netlink_has(adopt->context->netlink, &addr)) {
             continue;
         }
-        int slot = table_vip_by_addr(adopt->context->table, &addr);
-        if (slot != SLOT_NONE) {
+        if (only_stateless ? is_stateless_address(table, &addr) : table_vip_by_addr(table, &addr) != SLOT_NONE) {
             adopt->earlier[n++] = addr;
             continue;
         }
@@ -200,6 +205,7 @@ void adopt_fill_event(struct adopt *adopt, struct event *event)
         }
         say_removed(adopt, &addr, "");
     }
-    event->disk.earlier = adopt->earlier;
-    event->disk.n_earlier = n;
+    adopt->n_earlier = n;
+    *ret_n = n;
+    return adopt->earlier;
 }

@@ -41,9 +41,13 @@ bool adopt_has_earlier_address(const struct adopt *adopt, const struct addr *add
  * admitted. */
 bool adopt_table_agrees_with_kernel(const struct adopt *adopt);
 
-/* Adds the addresses of VIPs to the EV_DISK event with which the core catches up, and removes the other
- * addresses from the kernel. The event points to the list until adopt_forget(). */
-void adopt_fill_event(struct adopt *adopt, struct event *event);
+/* Returns whether the previous lease may still cover an address that cannot be held without a leader, by the
+ * `stored` table of the whole log. */
+bool adopt_needs_leader(const struct adopt *adopt, const struct table *stored);
+
+/* Returns the addresses of the table's VIPs, or only of its stateless ones, for the core. It removes the
+ * other addresses from the kernel. The list is valid until adopt_forget(). */
+const struct addr *adopt_select_addresses(struct adopt *adopt, bool only_stateless, uint32_t *ret_n);
 
 /* Frees the list of the addresses that an earlier process has left. */
 void adopt_forget(struct adopt *adopt);

@@ -15,6 +15,8 @@
 #include "ownership/holder/roll_call.h"
 
 #define RETRY (200 * MS)
+/* The link decides on an adopted address within a fraction of this time. */
+constexpr time_ns LINK_ADOPTION_NS = 2000 * MS;
 
 /* Anything in the kernel that N2 forbids keeps a closed gate closed (N3), and so does an adopted address that N8 forbids. */
 static bool forbidden_present(const struct core *core, time_ns now)
@@ -105,19 +107,41 @@ void agent_table_changed(struct core *core)
     }
 }
 
+/* Records an address of an earlier process as present. Returns its VIP, or SLOT_NONE if there is nothing to adopt. */
+static int record_earlier_address(struct core *core, const struct addr *addr)
+{
+    int vip = table_vip_by_addr(core->table, addr);
+
+    if (vip == SLOT_NONE || bit_get(core->agent.present, (unsigned)vip)) {
+        return SLOT_NONE; /* it was reported already */
+    }
+    core->agent.where[vip] = *addr;
+    core->agent.n_present++;
+    bit_put(core->agent.present, (unsigned)vip, true);
+    bit_put(core->agent.silent, (unsigned)vip, true);
+    return vip;
+}
+
 void agent_caught_up(struct core *core, const struct addr *earlier, uint32_t n)
 {
-    for (uint32_t i = 0; i < n; i++) {
-        int vip = table_vip_by_addr(core->table, &earlier[i]);
-        if (vip == SLOT_NONE || bit_get(core->agent.present, (unsigned)vip)) {
-            continue; /* it was reported already */
+    FOR_FIRST(addr, earlier, n) {
+        int vip = record_earlier_address(core, addr);
+        if (vip != SLOT_NONE) {
+            core->agent.adopted[vip] = right_denied(core, (unsigned)vip) ? 0 : core->table->vips[vip].moved;
+            core->agent.adopt_by = core->started + pace_get_longest_lease(core);
         }
-        core->agent.where[vip] = earlier[i];
-        core->agent.n_present++;
-        bit_put(core->agent.present, (unsigned)vip, true);
-        bit_put(core->agent.silent, (unsigned)vip, true);
-        core->agent.adopted[vip] = right_denied(core, (unsigned)vip) ? 0 : core->table->vips[vip].moved;
-        core->agent.adopt_by = core->started + pace_get_longest_lease(core);
+    }
+}
+
+void agent_adopt_by_link(struct core *core, const struct addr *earlier, uint32_t n, time_ns now)
+{
+    FOR_FIRST(addr, earlier, n) {
+        int vip = record_earlier_address(core, addr);
+        if (vip != SLOT_NONE) {
+            core->hook.taken_by[vip] = core->table->vips[vip].moved; /* Its hook runs with the reason `again`. */
+            core->agent.adopt_by = now + LINK_ADOPTION_NS;
+            link_decision_adopt_vip(core, (unsigned)vip);
+        }
     }
 }
 
@@ -200,6 +224,7 @@ static void update_presence(struct core *core, int vip, const struct event *even
         }
     } else {
         core->agent.adopted[vip] = 0;
+        core->link.watches[vip].is_adopted = false;
         if (was_late) {
             return; /* it was never there */
         }
@@ -254,6 +279,9 @@ static bool drop_forbidden(struct core *core, time_ns now, struct actions *actio
     bool keeping = core_is_leased(core, now) || adopting(core, now);
     FOR_VIP_BITS(vip, core, core->agent.present[w] & ~core->link.granted[w]) {
         if (keeping && !right_denied(core, vip) && right_allowed(core, vip, now)) {
+            continue;
+        }
+        if (adopting(core, now) && core->link.watches[vip].is_adopted) {
             continue;
         }
         if (awaits_retry(core, vip, now, actions)) {
@@ -577,6 +605,7 @@ void agent_step(struct core *core, bool turned, time_ns now, struct actions *act
 
 void agent_step_without_lease(struct core *core, bool turned, time_ns now, struct actions *actions)
 {
+    update_adoption(core, now, actions);
     step_timers(core, now);
     link_decision_step(core, now, actions);
     step_addresses(core, turned, now, actions);

@@ -10,6 +10,8 @@
 
 void agent_table_changed(struct core *core);
 void agent_caught_up(struct core *core, const struct addr *earlier, uint32_t n);
+/* Does the same with a stored table. The addresses of stateless VIPs then stay while this node asks the link (S3). */
+void agent_adopt_by_link(struct core *core, const struct addr *earlier, uint32_t n, time_ns now);
 /* Returns the log index that this node reports as applied (N7). */
 uint64_t agent_get_reported_index(const struct core *core);
 /* Returns for how many more milliseconds the kernel passes the packets of VIPs under this process's lease. */

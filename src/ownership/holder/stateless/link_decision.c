@@ -11,6 +11,7 @@
 #include "ownership/holder/stateless/link_scan.h"
 #include "ownership/holder/stateless/link_scope.h"
 #include "ownership/holder/stateless/link_sightings.h"
+#include "table/timing.h"
 
 #define SCAN_INTERVAL_NS (50 * MS)
 /* With thousands of VIPs, the scans are further apart, and even news waits a little. */
@@ -18,6 +19,8 @@
 #define NEWS_NS_PER_VIP 2000u
 
 #define DEADLINE_NS (1000 * MS)
+/* The next process needs this long after its start to do without a leader, and to ask the link. */
+constexpr time_ns ADOPTION_NS = 2000 * MS;
 #define HANDOVER_NS (3000 * MS) /* An owner waits this long for the leader to prefer the serving node. */
 
 void link_decision_table_changed(struct core *core)
@@ -39,6 +42,11 @@ void link_decision_table_changed(struct core *core)
     if (core->link.n_governed > 0) {
         link_repeats_record_change(core, core->last_now);
     }
+}
+
+void link_decision_adopt_vip(struct core *core, unsigned vip)
+{
+    core->link.watches[vip].is_adopted = bit_get(core->link.governed, vip);
 }
 
 /* While this daemon was paused, the kernel closed the packet fence, and another node may have taken its VIPs.
@@ -87,9 +95,18 @@ static void scan_if_due(struct core *core, time_ns now, struct actions *actions)
     core_deadline(actions, due);
 }
 
+/* Returns how far a node's deadline is ahead. That of an announced restart lasts until the next process has
+ * its own. */
+static time_ns get_deadline_length(const struct core *core, int node)
+{
+    return restart_is_announced(core, node) ? timing_get_restart_ms(core->table) * MS + ADOPTION_NS
+                                            : DEADLINE_NS;
+}
+
 static void renew_deadline(struct core *core, time_ns now, struct actions *actions)
 {
-    bool is_due = core->link.n_granted > 0 && now + DEADLINE_NS >= core->link.deadline + SCAN_INTERVAL_NS;
+    time_ns deadline = now + get_deadline_length(core, core->slot);
+    bool is_due = core->link.n_granted > 0 && deadline >= core->link.deadline + SCAN_INTERVAL_NS;
 
     if (!is_due && !core->link.have_grants_changed) {
         return;
@@ -100,7 +117,7 @@ static void renew_deadline(struct core *core, time_ns now, struct actions *actio
             core->link.holdings |= core->link.granted[word];
         }
     }
-    core->link.deadline = core->link.n_granted > 0 ? now + DEADLINE_NS : 0;
+    core->link.deadline = core->link.n_granted > 0 ? deadline : 0;
     struct action *action = core_act(actions, ACT_LINK_DEADLINE, 0);
     action->link.deadline = core->link.deadline;
     action->link.have_vips_changed = core->link.have_grants_changed;
@@ -116,16 +133,24 @@ static void track_quorum_lease(struct core *core, time_ns now)
     }
 }
 
+/* Adopted addresses are decided first, so that this process's packet fence has their deadline when it is
+ * attached. */
+static bool may_scan(const struct core *core, time_ns now)
+{
+    if (core->has_stored_table && now < core->agent.adopt_by) {
+        return core->agent.has_report;
+    }
+    return (core->caught_up || core->has_stored_table) && !core->agent.awaits_fence;
+}
+
 void link_decision_step(struct core *core, time_ns now, struct actions *actions)
 {
-    bool knows_table = core->caught_up || core->has_stored_table;
-
     track_quorum_lease(core, now);
     give_up_after_missed_deadline(core, now);
     if (core->link.n_governed > 0 && core->slot != SLOT_NONE) {
         link_reports_step(core, now, actions);
         link_requests_step(core, now, actions); /* The scan needs the result of a round that ends now. */
-        if (knows_table && !core->agent.awaits_fence) {
+        if (may_scan(core, now)) {
             scan_if_due(core, now, actions);
         }
     }
@@ -228,7 +253,7 @@ bool link_decision_trusts_syn(const struct core *core, unsigned vip, time_ns now
         return now < watch->sighting.at + LINK_SIGHTING_NS + DEADLINE_NS;
     }
     if (stateless_is_in_holdings(hearing->last.link_holdings, vip)) {
-        return now < hearing->heard + DEADLINE_NS;
+        return now < hearing->heard + get_deadline_length(core, watch->holder);
     }
     return core_get_peer_lease_ms(core, watch->holder, now) > 0;
 }

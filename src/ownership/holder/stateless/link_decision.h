@@ -10,6 +10,9 @@
 /* Finds the VIPs that the link may decide, and gives up those that are no longer among them. */
 void link_decision_table_changed(struct core *core);
 
+/* Has the link decide on a VIP whose address an earlier process has left. */
+void link_decision_adopt_vip(struct core *core, unsigned vip);
+
 /* Takes and gives up VIPs, and renews the deadline of those that this node holds. */
 void link_decision_step(struct core *core, time_ns now, struct actions *actions);
 

@@ -166,6 +166,10 @@ static time_ns find_silence(struct core *core, unsigned vip, bool has_holder)
         return watch->since;
     }
     time_ns silence = link_requests_get_silence(core, vip);
+    if (watch->is_adopted) {
+        return watch->asked_at != 0 ? watch->asked_at
+                                    : NEVER; /* This host would answer the echo requests itself. */
+    }
     if (!is_holder_known_by_frames(core, watch)) {
         return silence;
     }
@@ -250,10 +254,13 @@ static unsigned count_turns(const struct core *core, unsigned vip, time_ns now)
 
 static bool is_own_turn(const struct core *core, unsigned vip, const struct survey *survey, time_ns now)
 {
+    if (survey->silent_since == NEVER) {
+        return false;
+    }
     time_ns wait = survey->is_early ? 0 : SECOND_BID_NS;
+    unsigned n_turns = core->link.watches[vip].is_adopted ? 0 : count_turns(core, vip, now);
 
-    return survey->silent_since != NEVER &&
-           now >= survey->silent_since + wait + count_turns(core, vip, now) * TURN_NS;
+    return now >= survey->silent_since + wait + n_turns * TURN_NS;
 }
 
 static bool may_let_go(const struct survey *survey, time_ns now)
@@ -277,7 +284,7 @@ static struct link_facts complete_facts(const struct core *core, unsigned vip, c
                                    .is_attended = link_attendance_covers_vip(core, vip, now),
                                    .is_grace_over = true};
     }
-    facts.is_grace_over = survey->is_early ||
+    facts.is_grace_over = survey->is_early || watch->is_adopted ||
                           (watch->stage == LINK_GRACE && now >= watch->since + GRACE_NS) ||
                           (facts.is_holding && now >= link_attendance_get_continuation(core));
     facts.is_own_turn = is_own_turn(core, vip, survey, now);
@@ -357,8 +364,8 @@ static void request_frames(struct core *core, unsigned vip, bool is_holding, tim
     }
     if (stranger->is_present) {
         link_requests_want_bid(core, vip, !stranger->is_confirmed || stranger->n_unanswered > 0, now);
-    } else if (is_contest_open || watch->stage == LINK_HOLDING) {
-        link_requests_want_bid(core, vip, is_contest_open, now);
+    } else if (is_contest_open || watch->is_adopted || watch->stage == LINK_HOLDING) {
+        link_requests_want_bid(core, vip, is_contest_open || watch->is_adopted, now);
     } else if (watch->stage == LINK_SEEKING &&
                link_sightings_find_holder(core, vip, now, &rank) == SLOT_NONE) {
         link_requests_want_holder(core, vip, now);
@@ -379,6 +386,10 @@ static void step_vip(struct core *core, unsigned vip, const struct survey *surve
         core->link.has_news = true; /* The next scan records the other holder. */
     }
     link_scan_enter_stage(core, vip, stage, now);
+    if (watch->is_adopted && (stage != LINK_SEEKING || now >= core->agent.adopt_by)) {
+        watch->is_adopted = false;
+        core->due.vips = true;
+    }
     if (stage == LINK_HOLDING && !facts.is_attended) {
         watch->since = now;
     }
