@@ -7,8 +7,10 @@
 #include "daemon/timer.h"
 #include "daemon/vip/interim.h"
 #include "io/net/announcer.h"
+#include "table/object.h"
 #include "table/pair.h"
 #include "table/timing.h"
+#include "table/vip/stateless.h"
 #include "table/vip/vmac.h"
 
 #define BATCH_MAX NETLINK_RENEW_MAX
@@ -18,6 +20,9 @@
 #define RENEWAL_RESERVE_MIN_MS 4000
 #define LIFETIME_MIN_S 3
 #define LIFETIME_MARGIN_S 2
+/* With the eBPF fence, a stateless VIP stays up this long while the kernel is too busy to renew its address.
+ */
+constexpr uint32_t STATELESS_LIFETIME_S = 30;
 /* A stateless VIP that no other node could take over stays up this long while vipd hangs. */
 #define ALONE_LIFETIME_S 300
 #define ALONE_ROUNDS 3         /* A whole round of renewals ends before the third one begins. */
@@ -323,16 +328,25 @@ static uint32_t grant_lifetime_s(struct addresses *addresses)
     return lifetime_s;
 }
 
-/* Does the same for addresses that must outlast a hang of the daemon, and keeps the fence open for them. */
-static uint32_t grant_alone_lifetime_s(struct addresses *addresses)
+/* Returns the longer lifetime of a stateless VIP's address, or 0, and tells the fence of it. The address of a
+ * managed VIP has none, because another program may have to serve it soon after this daemon's end. */
+static uint32_t grant_longer_lifetime_s(struct addresses *addresses, int slot)
 {
+    const struct context *context = addresses->context;
+    const struct table *table = context->table;
     struct fence *fence = packet_fence_get_ebpf(addresses->deps.fence);
-    uint32_t lifetime_s = MAX(grant_lifetime_s(addresses), ALONE_LIFETIME_S);
-    time_ns now = daemon_now();
+    uint32_t lifetime_s = STATELESS_LIFETIME_S;
 
-    addresses->alone_rounds_left = ALONE_ROUNDS;
-    fence_set_lifetime(fence, now + ((uint64_t)lifetime_s + LIFETIME_MARGIN_S) * 1000 * MS);
-    fence_set_alone_deadline(fence, now + (uint64_t)ALONE_LIFETIME_S * 1000 * MS);
+    if (fence == nullptr || !stateless_applies_to_vip(table, &table->vips[slot]) ||
+        object_is_managed(table, OBJECT_VIP, slot)) {
+        return 0;
+    }
+    if (core_outlasts_hang(context->core, slot)) {
+        lifetime_s = ALONE_LIFETIME_S;
+        addresses->alone_rounds_left = ALONE_ROUNDS;
+        fence_set_alone_deadline(fence, daemon_now() + (uint64_t)ALONE_LIFETIME_S * 1000 * MS);
+    }
+    fence_set_lifetime(fence, daemon_now() + ((uint64_t)lifetime_s + LIFETIME_MARGIN_S) * 1000 * MS);
     return lifetime_s;
 }
 
@@ -347,7 +361,8 @@ static void count_round_of_renewals(struct addresses *addresses)
     }
     addresses->alone_rounds_left--;
     if (addresses->alone_rounds_left == 0) {
-        uint64_t lifetime_s = (uint64_t)compute_lifetime_s(addresses) + LIFETIME_MARGIN_S;
+        uint64_t lifetime_s =
+            (uint64_t)MAX(compute_lifetime_s(addresses), STATELESS_LIFETIME_S) + LIFETIME_MARGIN_S;
         fence_set_alone_deadline(fence, 0);
         fence_replace_lifetime(fence, daemon_now() + lifetime_s * 1000 * MS);
     }
@@ -374,7 +389,6 @@ static int collect_renewals(struct addresses *addresses)
 {
     const struct context *context = addresses->context;
     time_ns now = daemon_now();
-    bool has_ebpf = packet_fence_get_ebpf(addresses->deps.fence) != NULL;
     int slot = addresses->next_renewed_slot;
     int n = 0;
 
@@ -386,9 +400,8 @@ static int collect_renewals(struct addresses *addresses)
         const struct vip *vip = &context->table->vips[slot];
         if (vip->used && core_link_for(context->core, slot) && core_may_hold(context->core, slot, now) &&
             context_host_has_vip(context, vip)) {
-            bool is_alone = has_ebpf && core_outlasts_hang(context->core, slot);
             addresses->batch[n].address = vip->address;
-            addresses->batch[n].renewal_s = is_alone ? grant_alone_lifetime_s(addresses) : 0;
+            addresses->batch[n].min_lifetime_s = grant_longer_lifetime_s(addresses, slot);
             n++;
         }
     }
@@ -522,6 +535,7 @@ static int add_address_batch(struct addresses *addresses, const uint16_t *slots,
     addresses->ops->batch_begins(addresses->ud);
     for (int i = 0; i < n; i++) {
         interface_errors[i] = prepare_interface(addresses, slots[i], &batch[i]);
+        batch[i].min_lifetime_s = grant_longer_lifetime_s(addresses, slots[i]);
         fence_map_prepare_address(addresses->deps.map, slots[i]);
         addresses->ops->before_add(addresses->ud, slots[i]);
     }

@@ -52,7 +52,7 @@ struct netlink_item
     struct prefix address; /* a deletion looks at address.addr alone */
     bool with_subnet_length; /* The address gets address.len as its prefix length, and not 32 or 128. */
     bool preferred;          /* The address is not deprecated, so IPv6 may choose it as source. */
-    uint32_t renewal_s; /* netlink_renew() gives the address at least this lifetime. */
+    uint32_t min_lifetime_s; /* An addition or a renewal gives the address at least this lifetime. */
     int result;
     struct kernel_reason reason; /* the kernel's explanation of a negative result */
 };

@@ -4,6 +4,7 @@
 
 #include "io/net/interim_route.h"
 #include "io/net/netlink_batch.h"
+#include "io/process/clock.h"
 
 /* A deletion is repeated, because another program may add the address again. */
 #define DELETE_RETRIES_MAX 3
@@ -14,6 +15,8 @@
 #define FIRST_SLICE_ITEMS 8
 #define FIRST_SLICE_ROUTES 128 /* A route takes microseconds, however many there are. */
 #define LIFETIME_FOREVER_S UINT32_MAX
+/* Renewals that take this long have waited for the kernel's rtnl lock. */
+constexpr uint64_t SLOW_RENEWALS_MS = 500;
 
 /* ------------------------------------------------------------------ additions */
 
@@ -55,7 +58,7 @@ static int append_addition_to_batch(struct netlink *nl, const struct netlink_ite
      * netlink_convert() corrects them later. */
     const struct mirror_address *current = mirror_find(&nl->mirror, addr);
     bool exists = current && current->ifindex == link->ifindex;
-    netlink_batch_append(nl, RTSOCK_REPLACE, exists ? current : &desired, valid_s);
+    netlink_batch_append(nl, RTSOCK_REPLACE, exists ? current : &desired, MAX(valid_s, item->min_lifetime_s));
     return 0;
 }
 
@@ -228,16 +231,44 @@ int netlink_flush_interim_routes(struct netlink *nl)
  * Renewals of address lifetimes run continually on a worker thread, and the loop does not wait for them. The
  * kernel's notification of a renewed address does not change the netlink cache. */
 
+static void send_renewals(struct renewal_job *renewal, int begin, int end)
+{
+    for (int first = begin; first < end; first += RTSOCK_BATCH) {
+        /* Errors are ignored: an address that is not renewed expires, and the kernel then reports its
+         * removal. */
+        (void)!rtsock_submit(&renewal->sock, &renewal->requests[first], MIN(end - first, RTSOCK_BATCH));
+    }
+}
+
+/* Linux reads the clock before it waits for the lock to delete an expired IPv4 address. It then also deletes
+ * each address that has been renewed meanwhile, because its age is negative. So after such a wait, the
+ * addresses with a longer lifetime are left alone for up to half of it. */
 static void send_renewals_on_worker(void *data)
 {
     struct renewal_job *renewal = data;
+    uint64_t started_ms = clock_ms();
 
-    for (int first = 0; first < renewal->n; first += RTSOCK_BATCH) {
-        int n_batch = MIN(renewal->n - first, RTSOCK_BATCH);
+    send_renewals(renewal, 0, renewal->n_short);
+    if (renewal->n_short == renewal->n) {
+        return;
+    }
+    uint64_t due_ms =
+        renewal->long_renewed_ms + (uint64_t)renewal->requests[renewal->n_short].valid_s * 1000 / 2;
+    if (clock_ms() >= started_ms + SLOW_RENEWALS_MS && clock_ms() < due_ms) {
+        return;
+    }
+    renewal->long_renewed_ms = clock_ms();
+    send_renewals(renewal, renewal->n_short, renewal->n);
+}
 
-        /* Errors are ignored: an address that is not renewed expires, and the kernel then reports its
-         * removal. */
-        (void)!rtsock_submit(&renewal->sock, &renewal->requests[first], n_batch);
+static void append_renewal(struct netlink *nl, const struct netlink_item *item, uint32_t valid_s)
+{
+    const struct mirror_address *entry = mirror_find(&nl->mirror, &item->address.addr);
+
+    if (entry && entry->marked) {
+        nl->renewal.requests[nl->renewal.n] =
+            (struct rtsock_request){.act = RTSOCK_RENEW, .address = *entry, .valid_s = valid_s};
+        nl->renewal.n++;
     }
 }
 
@@ -249,11 +280,14 @@ bool netlink_renew(struct netlink *nl, const struct netlink_item *items, int n, 
     }
     nl->renewal.n = 0;
     FOR_FIRST(item, items, MIN(n, NETLINK_RENEW_MAX)) {
-        const struct mirror_address *entry = mirror_find(&nl->mirror, &item->address.addr);
-        if (entry && entry->marked) {
-            nl->renewal.requests[nl->renewal.n] = (struct rtsock_request){
-                .act = RTSOCK_RENEW, .address = *entry, .valid_s = MAX(valid_s, item->renewal_s)};
-            nl->renewal.n++;
+        if (item->min_lifetime_s <= valid_s) {
+            append_renewal(nl, item, valid_s);
+        }
+    }
+    nl->renewal.n_short = nl->renewal.n;
+    FOR_FIRST(item, items, MIN(n, NETLINK_RENEW_MAX)) {
+        if (item->min_lifetime_s > valid_s) {
+            append_renewal(nl, item, item->min_lifetime_s);
         }
     }
     nl->renewal.job =

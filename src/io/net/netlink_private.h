@@ -68,6 +68,8 @@ struct netlink
         struct job job;
         struct rtsock sock;
         int n;
+        int n_short; /* The requests with the usual lifetime come first. */
+        uint64_t long_renewed_ms; /* when the others were last sent */
         struct rtsock_request requests[NETLINK_RENEW_MAX];
     } renewal;
     bool summaries_valid;

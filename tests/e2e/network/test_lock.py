@@ -9,10 +9,11 @@ import attached
 from cluster import CALM, HARNESS, PATIENCE_S, TOP, Cluster, ip_batch, wait_until
 from restarts import LONG_LEASE, client_can_ping, restart_without_acks
 from rtnl_lock import hold_rtnl_lock
-from waits import eventually, stays
+from waits import after, eventually, stays
 from witness import compiled
 
 TIMING = "{interval: 100ms, suspect: 1s, promise: 1500ms, margin: 20ms, election: 1200ms}"
+LONGER_THAN_LIFETIME_S = 6
 SLOW_KERNEL_MESSAGE = "the kernel was slow"
 LEASE_GAINED_MESSAGE = " lease-gained: "
 LEASE_LOST_MESSAGE = " lease-lost: "
@@ -38,6 +39,25 @@ def test_held_rtnl_lock_causes_no_lease_loss():
                 wait_until(lambda: not any(other.has(vip) for other in cluster for vip in vips), "removed everywhere")
             wait_until(lambda: any(SLOW_KERNEL_MESSAGE in other.log_text()[marks[other.name] :] for other in cluster), "it is logged")
             stays(lambda: not any(LEASE_LOST_MESSAGE in other.log_text()[marks[other.name] :] for other in cluster))
+
+
+@pytest.mark.release
+@pytest.mark.exclusive
+def test_stateless_vips_outlast_a_busy_kernel():
+    """The exclusive VIP's address expires, and the kernel then also deletes the addresses that were renewed while it waited for the lock."""
+    with Cluster(3, profile=None) as cluster:
+        cluster.start().wait_formed()
+        stateless, exclusive = [cluster.vip4(0), cluster.vip4(1), cluster.vip6(0)], cluster.vip4(2)
+        owner = cluster.add_vip(exclusive, "--prefer", "a")
+        for vip in stateless:
+            cluster.add_vip(vip, "--stateless", "--prefer", "a")
+        with cluster.witness(*stateless) as witness:
+            for vip in stateless:
+                cluster.wait_served(witness, vip)
+            with hold_rtnl_lock(owner.netns, LONGER_THAN_LIFETIME_S):
+                pass
+            stays(lambda: all(owner.has(vip) for vip in stateless), until=after(2))
+            assert [change for vip in stateless for change in witness.of(vip).changes if not change[2]] == []
 
 
 @pytest.mark.release
