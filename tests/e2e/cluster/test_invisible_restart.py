@@ -1,0 +1,110 @@
+"""Tests that a restart of vipd changes nothing: no packet is lost, no kernel loses anything, and the status and the history stay."""
+
+import contextlib
+import os
+
+import pytest
+
+from cluster import Cluster, wait_until
+from restart_site import EXCLUSIVE_VIPS, STATELESS_VIPS, RestartSite
+from restarts import LONG_LEASE
+from systemd_hosts import systemd_hosts
+from waits import eventually
+from witness import spawn
+
+DEFAULT_TIMING = None
+
+
+@contextlib.contextmanager
+def open_site(n_nodes, profile, fence="kernel"):
+    with Cluster(n_nodes, profile=profile) as cluster, RestartSite(cluster) as site:
+        for node in cluster:
+            node.extra["fence"] = fence
+        site.start()
+        yield site
+
+
+@pytest.mark.in_ci("kernel")
+@pytest.mark.parametrize("fence", ["kernel", "nftables"])
+def test_with_a_quorum(fence):
+    with open_site(3, LONG_LEASE, fence) as site:
+        site.add_vips(STATELESS_VIPS + EXCLUSIVE_VIPS, site.cluster["a"])
+        if fence == "kernel":
+            site.add_service()
+        with site.assert_nothing_changes():
+            site.restart(site.cluster["a"])
+
+
+@pytest.mark.release
+def test_in_the_middle_of_an_outage():
+    with open_site(3, LONG_LEASE) as site:
+        site.add_vips(STATELESS_VIPS + EXCLUSIVE_VIPS)
+        site.change("check", "add", "broken", "--tcp", "127.0.0.1:9", "--all-failed", "release")
+        site.change("vip", "add", "10.77.1.9/16", "--name", "down", "--require", "broken")
+        eventually(lambda: set(site.cluster["a"].vipctl("check", "show", "broken")["nodes"].values()), {"fails"})
+        with site.assert_nothing_changes():
+            for node in site.running:
+                site.restart(node)
+
+
+@pytest.mark.in_ci("kernel-a")
+@pytest.mark.parametrize("owner", ["a", "b"])
+@pytest.mark.parametrize("fence", ["kernel", "nftables"])
+def test_the_survivor_of_a_pair(fence, owner):
+    with open_site(2, DEFAULT_TIMING, fence) as site:
+        survivor = site.cluster["a"]
+        site.add_vips(STATELESS_VIPS, site.cluster[owner])
+        site.cut_power(site.cluster["b"])
+        wait_until(lambda: all(survivor.has(address) for _, address, *_ in STATELESS_VIPS), "the survivor has all VIPs")
+        with site.assert_nothing_changes():
+            site.restart(survivor)
+            site.restart(survivor)
+
+
+@pytest.mark.release
+def test_without_a_quorum_beside_a_node_that_could_take_over():
+    with open_site(4, DEFAULT_TIMING) as site:
+        site.add_vips(STATELESS_VIPS, site.cluster["a"])
+        site.cut_power(site.cluster["b"])
+        # A node without a quorum would show an uncommitted event only after its restart.
+        eventually(lambda: [row for row in site.cluster["a"].vipctl("history") if row["kind"] == "clear"])
+        site.cut_power(site.cluster["c"])
+        with site.assert_nothing_changes():
+            site.restart(site.cluster["a"], away_s=1.5)
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("profile, away_s", [(DEFAULT_TIMING, 1.5), ("default", 0.7)])
+def test_a_slow_restart_that_costs_the_quorum(profile, away_s):
+    with open_site(3, profile) as site:
+        site.add_vips(STATELESS_VIPS + EXCLUSIVE_VIPS, site.cluster["a"])
+        site.add_service()
+        site.cut_power(site.cluster["c"])
+        site.cluster.wait_fenced(site.cluster["c"], at=site.cluster["a"])
+        with site.assert_nothing_changes():
+            for name in "bbab":
+                site.restart(site.cluster[name], away_s)
+
+
+@contextlib.contextmanager
+def keep_processors_busy(n_per_processor):
+    with contextlib.ExitStack() as stack:
+        for _ in range(n_per_processor * len(os.sched_getaffinity(0))):
+            process = stack.enter_context(spawn(["sh", "-c", "while :; do :; done"]))
+            stack.callback(process.kill)
+        yield
+
+
+@pytest.mark.release
+@pytest.mark.exclusive
+@pytest.mark.limit(1800)
+@pytest.mark.parametrize("n_busy", [pytest.param(0, id="idle"), pytest.param(8, id="busy")])
+def test_twenty_rolling_restarts_under_systemd(n_busy):
+    with systemd_hosts(["a", "b", "c"], DEFAULT_TIMING) as (cluster, hosts), RestartSite(cluster, hosts) as site:
+        site.start()
+        site.add_vips(STATELESS_VIPS + EXCLUSIVE_VIPS)
+        site.add_service()
+        with site.assert_nothing_changes(), keep_processors_busy(n_busy):
+            for _ in range(20):
+                for node in cluster:
+                    site.restart(node)
