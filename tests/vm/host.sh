@@ -391,6 +391,13 @@ mkdir -p /etc/vipd /run/old
 cp /usr/sbin/vipd /run/old/
 vipctl keygen /etc/vipd/cluster.key >/dev/null
 chown vipd: /etc/vipd/cluster.key
+mkdir -p /etc/vipd/units.d
+touch /etc/vipd/units.d/app.service
+printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/app.service
+systemctl daemon-reload
+systemctl start vipd-units.socket
+# Nodes b and c share this host's systemd, and would otherwise stop the unit of node a.
+without_units=(-p InaccessiblePaths=/run/vipd-units.sock)
 number=0
 for node in a b c; do
     number=$((number + 1))
@@ -410,12 +417,17 @@ EOF
     [ "$node" = a ] && continue
     install -m 0600 /etc/vipd/cluster.key "/etc/$folder/"
     mkdir -p "/var/lib/$folder"
-    systemd-run -q --unit "old-$node" ip netns exec "$node" /run/old/vipd -c "/etc/$folder/vipd.yaml"
+    systemd-run -q --unit "old-$node" "${without_units[@]}" ip netns exec "$node" /run/old/vipd -c "/etc/$folder/vipd.yaml"
 done
 check 'which are started' systemctl start vipd
 soon 'three nodes are up' all_up
 check 'a VIP is added' vipctl vip add "$vip/24" --name web --wait --timeout 60s
 soon 'and held here' vipctl vip move web --to a --wait
+check 'a VIP with a unit is added' vipctl vip add 10.99.0.51/24 --name db --nodes a --unit app --wait --timeout 60s
+app_run() { systemctl -q is-active app && systemctl show -P InvocationID app; }
+soon 'and the unit runs' app_run
+first_app_run=$(app_run)
+is_app_untouched() { [ -n "$first_app_run" ] && [ "$(app_run)" = "$first_app_run" ]; }
 before=$(moves)
 pid=$(main_pid)
 systemd-run -q --unit client -p StandardOutput=file:/run/pings ip netns exec b ping -n -D -i 0.05 "$vip"
@@ -426,6 +438,7 @@ check 'begins a new run' runs_anew "$pid"
 check 'of the new version' grep -qF "$(vipd --version)" <(vipctl status)
 soon 'which the cluster admits' all_up
 check 'moves no VIP' test "$(moves)" = "$before"
+check 'and stops no unit' is_app_untouched
 answers=$(grep -c 'bytes from' /run/pings)
 soon 'the client goes on' pinged $((answers + 20))
 gap_ms=$(awk '/bytes from/ { t = substr($1, 2) + 0; if (last && t - last > gap) gap = t - last; last = t } END { printf "%d", gap * 1000 }' /run/pings)
@@ -434,12 +447,14 @@ systemctl stop client
 for node in b c; do
     systemctl kill -s USR2 "old-$node"
     soon "the old daemon of $node ends" not systemctl -q is-active "old-$node"
-    systemd-run -q --unit "other-$node" ip netns exec "$node" vipd -c "/etc/vipd-$node/vipd.yaml"
+    systemd-run -q --unit "other-$node" "${without_units[@]}" ip netns exec "$node" vipd -c "/etc/vipd-$node/vipd.yaml"
     soon 'and the new one is up' all_up
 done
 one_format() { grep -q format <(vipctl history); }
 soon 'the cluster goes over to the new format' one_format
 check 'with the VIP where it was' here
+check 'which has never moved' test "$(moves)" = "$before"
+check 'and with the unit that ran before' is_app_untouched
 
 echo 'vm: end'
 echo 'shutdown begins' >/dev/console
