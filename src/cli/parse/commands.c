@@ -755,7 +755,7 @@ static const struct command table[] = {
         "announce.count     gratuitous ARP or neighbour advertisements per burst, 1..100\n"
         "announce.interval  time between the announcements of a burst, 10ms..60s\n"
         "announce.refresh   how often a held VIP is announced again, 1s..24h; 0 = never\n"
-        "announce.rate      maximum announcements per second and node; 0 = no limit\n"
+        "announce.rate      maximum announcements per second and port; 0 = no limit\n"
         "arbiter            decides which of two nodes takes over: none, gateway,\n"
         "                   shared-folder, etcd, or a program in hooks-dir; while it is\n"
         "                   unset, two nodes refuse new exclusive VIPs\n"

@@ -149,12 +149,12 @@ const struct attribute SETTING_ATTRIBUTES[] = {
      .help = "time between the announcements of a burst"},
     {"announce.refresh", 0, &ATTRIBUTE_TIME, MEMBER(settings, announce_refresh_ms), .min = 1000, .max = REFRESH_MAX_MS, .standard = 60000,
      .or_zero = true, .expected = "0s (never), or a time from 1s to 1d", .help = "how often a held VIP is announced again, or less often on a node with more than 120 VIPs"},
-    /** A node sends at most this many announcements and probes of new VIPs per second, for switches that
-     * limit ARP. With `0`, only a cluster with up to eight VIPs has
+    /** Each physical port of a node sends at most this many announcements and probes of new VIPs per
+     * second, for switches that limit ARP. With `0`, only a cluster with up to eight VIPs has
      * [a limit](../design/addresses.md#the-limit). */
     {"announce.rate", 0, &ATTRIBUTE_NUMBER, MEMBER(settings, announce_rate), .since = 3, .max = ANNOUNCE_RATE_MAX,
      .expected = "0 (no limit), or a number from 1 to 10000",
-     .help = "maximum announcements per second from one node, for switches that rate-limit ARP"},
+     .help = "maximum announcements per second from one port, for switches that rate-limit ARP"},
     /** Default: `unset`. The [tie-breaker of a
      * pair](../start/two-machines.md#give-exclusive-vips-a-tie-breaker): `none`, `gateway`, or the name of
      * a program. `unset` acts as `none`, but a pair then refuses new exclusive VIPs. `auto` means `unset`. */
