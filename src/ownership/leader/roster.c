@@ -1,7 +1,7 @@
 /* Who gets the log and who votes: what the leader does about it, one step at a time (L5), and what it refuses.
  *
  * Each step is decided anew on what is so now, and nothing of it has to be remembered: a leader that dies in the
- * middle of a removal leaves a node that is being removed, and the next one goes on with it. The table of steps is in
+ * middle of a removal leaves a node that is being removed, and the next one goes on with it. The steps are in
  * docs/design/membership.md. */
 
 #include <stdio.h>
