@@ -118,12 +118,16 @@ static void put_candidates(const struct api_call *call, struct value *result, in
     struct plan_input input = api_make_plan_input(call->view);
     struct value *rows = value_array(call->arena);
     int n = plan_explain(&input, &call->scratch->plan, slot, candidates);
+    bool is_known = api_has_quorum(call->view); /* Otherwise the planner knows only the past. */
 
     for (int i = 0; i < n; i++) {
+        bool is_chosen = candidates[i].step == CONDITION_NONE || candidates[i].step == CONDITION_LAST_RESORT;
+        struct value *why = is_known ? because(call, slot, &candidates[i]) : value_string(call->arena, "unknown without a quorum");
+
         value_push(call->arena, rows,
                    value_row(call->arena, "node %s, owner %d, chosen %d, because %p, cause %s, vips %u, weight %jd",
                              api_get_node_name(call->table, candidates[i].node), candidates[i].node == call->table->vips[slot].owner,
-                             candidates[i].step == CONDITION_NONE || candidates[i].step == CONDITION_LAST_RESORT, because(call, slot, &candidates[i]),
+                             is_known && is_chosen, why,
                              condition_get_code(candidates[i].step, VIEW_PLACEMENT), candidates[i].load, (int64_t)candidates[i].weight));
     }
     if (api_get_link_holder(call->view, slot) != SLOT_NONE) {

@@ -156,6 +156,10 @@ static void explain_node(struct cli *cli, const struct vipd_value *result)
     const struct vipd_value *node = vipd_get(result, "node");
     bool can = get_bool(result, "can_hold");
 
+    if (get_bool(node, "vips_unknown")) {
+        say(cli, "Whether %s can hold VIPs is unknown, because this node has no quorum\n", get_text(node, "name"));
+        return;
+    }
     say(cli, "%s is %s and %s%s; it owns %ju VIP%s\n", get_text(node, "name"), get_text(node, "status"), can ? "can hold VIPs" : "cannot hold VIPs: ",
         get_text_or(has_text(node, "status", "down") ? node : result, has_text(node, "status", "down") ? "why" : "because", ""), get_uint(node, "owns"),
         plural(get_uint(node, "owns")));

@@ -217,6 +217,7 @@ def test_node_without_a_quorum_knows_nothing_of_the_others(chrome):
         wait_element_shows(chrome, "#live", "live")
         eventually(lambda: get_element_text(chrome, "#node-list").count("VIPs unknown"), 2)
         assert [line.split()[-2] for line in a.vipctl_raw("status").stdout.splitlines() if line.startswith(("b ", "c "))] == ["unknown"] * 2
+        assert not any(row["chosen"] for row in a.vipctl("explain", "vip", "web")["nodes"])
         open_page(chrome, f"{web.url}#node/b")
         assert "cannot hold" not in wait_element_shows(chrome, "#detail", "VIPs\nunknown")
 
