@@ -15,6 +15,7 @@
 /* A leader gives up waiting for them after this time. An earlier leader has recorded what ended so long
  * before. */
 #define HANDOVER_MS 10000
+#define CLOCK_ERROR_MAX_MS 60000
 /* One event has one start and one end for all its VIPs. Their own may differ by one poll of the log. */
 #define SAME_TIME_MS (SERVICE_LOG_INTERVAL_MS + 50)
 
@@ -115,23 +116,31 @@ static bool is_left_to_record(const struct scan *scan, const struct vip *vip, co
     return outage->has_lacked_quorum || outage->period.until_ms >= scan->led_since_ms - HANDOVER_MS;
 }
 
+/* Returns the time until which the history has the VIP's outages. A clock that was far ahead must not hide
+ * later ones. */
+static int64_t get_recorded_until_ms(const struct scan *scan, const struct vip *vip)
+{
+    return vip->held_ms < scan->log->observed_ms + CLOCK_ERROR_MAX_MS ? vip->held_ms : 0;
+}
+
 /* Returns the VIP's first outage that the history lacks, or an empty one. It may still last. */
 static struct outage find_unrecorded_outage(const struct scan *scan, int slot)
 {
     const struct api_call *call = scan->call;
     const struct vip *vip = &call->table->vips[slot];
     const struct uptime *logged = &service_log_get(scan->log, call->table, slot)->uptime;
+    int64_t recorded_ms = get_recorded_until_ms(scan, vip);
 
-    if (logged->served.n < 2 || periods_get_last_start_ms(&logged->served) <= vip->held_ms) {
+    if (logged->served.n < 2 || periods_get_last_start_ms(&logged->served) <= recorded_ms) {
         return (struct outage){0};
     }
     struct outage_search search = {.watched = &scan->log->watched.served,
-                                   .bounds = {vip->held_ms, scan->log->observed_ms},
+                                   .bounds = {recorded_ms, scan->log->observed_ms},
                                    .failover_ms = core_get_failover_ms(call->core),
                                    .failed_over_ms = reason_is_fault(vip->reason) ? vip->moved_ms : 0};
     /* A restarted node claims that all VIPs were served, also those that did not exist yet. */
     struct uptime uptime = *logged;
-    periods_remove(&uptime.served, (struct period){INT64_MIN, vip->held_ms});
+    periods_remove(&uptime.served, (struct period){INT64_MIN, recorded_ms});
     if (!has_majority_of_logs(scan) && call->view->wall_ms >= scan->led_since_ms + HANDOVER_MS) {
         search.bounds.from_ms = MAX(search.bounds.from_ms, scan->led_since_ms);
     }
@@ -142,7 +151,7 @@ static struct outage find_unrecorded_outage(const struct scan *scan, int slot)
     }
     /* The table may know the start of a fault that this leader has not seen. */
     bool has_begun_sooner =
-        vip->unserved_since_ms > vip->held_ms && vip->unserved_since_ms < outage.period.from_ms - SLACK_MS;
+        vip->unserved_since_ms > recorded_ms && vip->unserved_since_ms < outage.period.from_ms - SLACK_MS;
     if (has_begun_sooner) {
         outage.period.from_ms = vip->unserved_since_ms;
     }

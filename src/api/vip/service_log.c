@@ -367,8 +367,15 @@ static void shift_time(int64_t *time_ms, int64_t by_ms)
     *time_ms += *time_ms != 0 ? by_ms : 0;
 }
 
-static void follow_clock_step(struct service_log *log, int64_t step_ms)
+static void follow_clock_step(struct service_log *log, const struct table *table, int64_t step_ms)
 {
+    /* The table's times do not move, so the outages that it has would look like new ones. */
+    FOR_VIPS(slot, vip, table) {
+        struct periods *served = &log->vips[slot].uptime.served;
+
+        periods_remove(served,
+                       (struct period){INT64_MIN, MIN(vip->held_ms, periods_get_last_start_ms(served))});
+    }
     FOR_FIRST(entry, log->vips, log->vips_end) {
         periods_shift(&entry->uptime.served, step_ms);
         periods_shift(&entry->uptime.faulty, step_ms);
@@ -403,7 +410,7 @@ bool service_log_poll(struct service_log *log, const struct api_view *view)
     int64_t step_ms = view->wall_ms - log->polled_ms - elapsed_ms;
 
     if (log->polled_at != 0 && llabs(step_ms) >= CLOCK_STEP_MIN_MS) {
-        follow_clock_step(log, step_ms);
+        follow_clock_step(log, view->table, step_ms);
     }
     bool has_paused = elapsed_ms > core_get_failover_ms(view->core) + PAUSE_MIN_MS;
     const struct period lasted = {log->observed_ms, has_paused ? log->polled_ms : view->wall_ms};

@@ -201,6 +201,30 @@ static void test_each_vip_has_its_own_outage(void **state)
     assert_outage_of_vip(cluster->table, "spared", 0);
 }
 
+static void test_a_step_of_the_clock_repeats_no_outage(void **state)
+{
+    struct cluster *cluster = *state;
+    struct command command;
+
+    set_link(cluster, 1, false, 5000);
+    set_link(cluster, 1, true, 0);
+    assert_recorded_ms(cluster, 5000);
+    struct api_view view = cluster_view(cluster);
+    view.wall_ms += 3600000;
+    (void)service_log_poll(cluster->log, &view);
+    assert_false(outage_watch_find_command(cluster->outages, &view, &command));
+}
+
+static void test_a_clock_that_was_ahead_hides_no_outage(void **state)
+{
+    struct cluster *cluster = *state;
+
+    cluster->table->vips[0].held_ms = cluster_view(cluster).wall_ms + 3600000;
+    set_link(cluster, 1, false, 5000);
+    set_link(cluster, 1, true, 0);
+    assert_recorded_ms(cluster, 5000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -214,6 +238,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_vip_has_no_outage_before_it_was_added, open_cluster,
                                         close_cluster),
         cmocka_unit_test_setup_teardown(test_each_vip_has_its_own_outage, open_cluster, close_cluster),
+        cmocka_unit_test_setup_teardown(test_a_step_of_the_clock_repeats_no_outage, open_cluster,
+                                        close_cluster),
+        cmocka_unit_test_setup_teardown(test_a_clock_that_was_ahead_hides_no_outage, open_cluster,
+                                        close_cluster),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
