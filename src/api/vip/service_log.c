@@ -498,7 +498,8 @@ void service_log_merge(struct service_log *log, const struct table *table, const
     struct merge merge = {.log = log, .table = table};
 
     FOR_FIRST(period, log->watched.served.items, log->watched.served.n) {
-        bool is_open = period->until_ms > log->observed_ms;
+        /* Before the first observation, all periods are those of an earlier process. */
+        bool is_open = log->observed_ms != 0 && period->until_ms > log->observed_ms;
 
         periods_add(&merge.watched, (struct period){period->from_ms + WATCH_MARGIN_MS,
                                                     is_open ? now_ms : period->until_ms - WATCH_MARGIN_MS});

@@ -137,6 +137,18 @@ static void test_a_holder_that_was_cut_off_does_not_refute_the_quorum(void **sta
     assert_recorded_ms(cluster, 19500);
 }
 
+/* The holder's log may arrive before a restarted leader has observed anything. */
+static void test_a_restarted_node_has_not_watched_its_absence(void **state)
+{
+    struct cluster *cluster = *state;
+    int64_t now_ms = cluster_view(cluster).wall_ms;
+
+    memset(cluster->log, 0, sizeof *cluster->log);
+    periods_add(&cluster->log->watched.served, (struct period){0, now_ms - 20000});
+    receive_log(cluster, 10000);
+    assert_int_equal(periods_get_end_ms(&cluster->log->vips[0].uptime.served), now_ms);
+}
+
 static void test_a_step_of_the_clock_is_no_outage(void **state)
 {
     struct cluster *cluster = *state;
@@ -241,6 +253,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_step_of_the_clock_repeats_no_outage, open_cluster,
                                         close_cluster),
         cmocka_unit_test_setup_teardown(test_a_clock_that_was_ahead_hides_no_outage, open_cluster,
+                                        close_cluster),
+        cmocka_unit_test_setup_teardown(test_a_restarted_node_has_not_watched_its_absence, open_cluster,
                                         close_cluster),
     };
 
