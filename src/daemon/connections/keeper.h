@@ -35,6 +35,9 @@ void keeper_prepare_vip(struct keeper *keeper, int slot);
 /* Returns whether this module resets the connections that the VIP leaves behind, when that is due. */
 bool keeper_is_in_charge(const struct keeper *keeper, int slot);
 
+/* Returns whether this host's own connections to a VIP that has left it may still end here. */
+bool keeper_diverts_vip(const struct keeper *keeper, int slot);
+
 /* Returns whether the connections of a VIP that is about to leave this node will be kept. */
 bool keeper_will_keep(struct keeper *keeper, int slot);
 

@@ -19,6 +19,13 @@ bool keeper_is_in_charge(const struct keeper *keeper, int slot)
     return packet_fence_get_ebpf(keeper->deps.fence) != NULL && context_own_slot(context) != SLOT_NONE;
 }
 
+bool keeper_diverts_vip(const struct keeper *keeper, int slot)
+{
+    const struct kept_vip *kept = &keeper->vips[slot];
+
+    return kept->route != ROUTE_ABSENT && kept->bypass_ifindex == 0;
+}
+
 /* Returns whether the VIP has an owner that can forward frames to this node. */
 static bool shares_link_with_owner(const struct context *context, const struct vip *vip)
 {

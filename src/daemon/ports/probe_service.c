@@ -72,8 +72,8 @@ static bool is_own_address(const struct node *node, const struct addr *addr)
     return false;
 }
 
-/* A node is probed only at its own addresses and VIPs. While this node keeps connections of a VIP, a probe
- * would reach its own server. */
+/* A node is probed only at its own addresses and VIPs. The probe must not reach the server of
+ * this node. */
 static bool can_probe(const struct probe_service *service, uint64_t from, const struct addr *addr)
 {
     const struct table *table = service->context->table;
@@ -88,7 +88,7 @@ static bool can_probe(const struct probe_service *service, uint64_t from, const 
     }
     const struct vip *vip = &table->vips[slot];
     return vip->owner == node && !context_host_has_vip(service->context, vip) &&
-           !keeper_is_in_charge(service->keeper, slot);
+           !keeper_diverts_vip(service->keeper, slot);
 }
 
 static struct request *find_free_request(struct probe_service *service)
