@@ -19,6 +19,7 @@ VARIABLES = {"$cluster": ".*", "$vip": ".*", "$__rate_interval": "1m", "$__inter
 ROLE_METRICS = {"vipd_check_role_holders", "vipd_service_role_holders"}  # The example has no role; other tests read these.
 BGP_METRICS = {"vipd_bgp_session_up", "vipd_bgp_session_faulty"}  # The example has no BGP; test_bgp_hosts.py tests these.
 UNIT_METRICS = {"vipd_vip_unit_failed"}  # The example has no systemd unit; test_units.py tests this.
+PORT_METRICS = {"vipd_vip_port_ready"}  # No client uses the VIPs of the example; test_broken_standby.py tests this.
 installed = pytest.mark.skipif(not shutil.which("promtool"), reason="no Prometheus here: tests/install monitoring")
 
 
@@ -79,7 +80,7 @@ def test_panels_and_rules_find_data_on_a_real_cluster():
                 wait_until(lambda q=query: has_numeric_values(*evaluate_queries(tour, [q])), f"figures in {panel}: {query}")
             [[group]] = [answer["groups"] for answer in request_prometheus_api(tour, ["rules"])]
             assert {rule["name"]: rule["health"] for rule in group["rules"]} == dict.fromkeys(re.findall(r"alert: (\w+)", RULES), "ok")
-            names = sorted(set(re.findall(r"\bvipd_[a-z_]+", RULES)) - ROLE_METRICS - BGP_METRICS - UNIT_METRICS)
+            names = sorted(set(re.findall(r"\bvipd_[a-z_]+", RULES)) - ROLE_METRICS - BGP_METRICS - UNIT_METRICS - PORT_METRICS)
             found = evaluate_queries(tour, [f"count(last_over_time({name}[10m]))" for name in names])
             assert [name for name, values in zip(names, found) if not values] == [], "a rule asks for what is not there"
         finally:
