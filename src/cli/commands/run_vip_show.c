@@ -55,7 +55,12 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
         return phrase_for_move_reason(row);
     }
     if (streq(key, "clients") && vipd_get(row, key) != NULL) {
-        return vipd_count(vipd_get(row, key)) > 0 ? phrase_for_clients(row, buf) : "no port has served yet";
+        char counts[TEXT_SIZE];
+
+        if (phrase_for_clients(row, counts) == NULL) {
+            return "no port has served yet";
+        }
+        return text_format(buf, TEXT_SIZE, "%s in the last minute", counts);
     }
     if (streq(key, "nodes") && vipd_get(row, key) == NULL) {
         return "all";

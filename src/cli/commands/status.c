@@ -682,7 +682,7 @@ static void print_vip_table(struct cli *cli, const struct vipd_value *vips, uint
     say(cli, "\n");
     struct table *table = table_open(cli,
                                      "VIP:name ADDRESS:address NODE:owner STATE:state >SINCE:state_since_ms "
-                                     "REASON:reason ?CLIENTS:clients",
+                                     "REASON:reason ?CLIENTS_(LAST_MINUTE):clients",
                                      vips, format_vip_status_cell);
     unsigned n_shown = add_vip_rows(table, vips, false, max_rows);
     if (all_fit) {

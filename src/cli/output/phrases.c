@@ -172,6 +172,6 @@ const char *phrase_for_clients(const struct vipd_value *vip, char buf[TEXT_SIZE]
     if (out.used == 0) {
         return NULL;
     }
-    buffer_append(&out, " answered in the last minute");
+    buffer_append(&out, " answered");
     return buf;
 }

@@ -20,7 +20,8 @@ const char *phrase_for_conflict_outcome(const struct vipd_value *conflict);
     "reset %ju connection%s that had not ended within drain-timeout; raise that setting, or let "            \
     "the server end keep-alive connections (docs/configure/connections.md)"
 
-/* Writes how many clients each served port of a VIP has answered. Returns `buf`, or NULL if there is none. */
+/* Writes how many clients each served port of a VIP has answered in the last minute. Returns `buf`, or NULL
+ * if there is none. */
 const char *phrase_for_clients(const struct vipd_value *vip, char buf[TEXT_SIZE]);
 
 #endif

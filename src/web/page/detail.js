@@ -68,12 +68,13 @@ function createCheckVerdict({ name, passes, fails }) {
   return createReasonItem("calm", link, ": unknown");
 }
 
-function createClientRow({ port, protocol, attempts, answers, refusals }) {
+function createClientRow({ port, protocol, attempts, answers, refusals, recent_answers = 0, recent_attempts = 0 }) {
   return createElement(
     "tr",
     {},
     createElement("th", { scope: "row" }, `${port}/${protocol}`),
     [attempts, answers, refusals].map((count) => createElement("td", {}, count.toLocaleString("en"))),
+    createElement("td", {}, formatAnswers(recent_answers, recent_attempts)),
   );
 }
 
@@ -84,7 +85,7 @@ function createClientSection({ clients }) {
   return [
     createElement("h3", {}, "Clients since the VIP came to its node"),
     clients.length > 0
-      ? createTable(["Port", "Attempts", "Answers", "Refusals"], clients.map(createClientRow))
+      ? createTable(["Port", "Attempts", "Answers", "Refusals", "Answered in 1 min"], clients.map(createClientRow))
       : createElement("p", {}, "No port has answered a client yet."),
   ];
 }

@@ -7,7 +7,7 @@ const COLUMNS = [
   ["owner", "Node"],
   ["state", "State"],
   ["since", "Since"],
-  ["clients", "Answered"],
+  ["clients", "Answered in 1 min"],
   ["reason", "Reason"],
 ];
 const URGENCY = { unheld: 0, unknown: 1, moving: 1, attaching: 1, held: 2, disabled: 3 };
@@ -20,7 +20,7 @@ const isServedWithoutQuorum = (vip) => vip.cause === "served-without-quorum";
 const getHolder = (vip) => (vip.state === "held" ? vip.owner : null);
 const describeHolder = (vip) => getHolder(vip) ?? (vip.state === "unknown" ? "unknown" : "nobody");
 const describeKind = (vip) => (vip.stateless ? "stateless" : "exclusive");
-const sumClients = (vip, key) => (vip.clients ?? []).reduce((sum, port) => sum + port[key], 0);
+const sumClients = (vip, key) => (vip.clients ?? []).reduce((sum, port) => sum + (port[key] ?? 0), 0);
 const isPaused = (vip) => vip.paused_until_ms > 0;
 const isHeldButNotServing = (vip) => vip.state === "held" && vip.serving === false;
 const isVipHealthy = (vip) =>
@@ -38,7 +38,7 @@ const VIP_ORDERS = {
   owner: compareAsText(describeHolder),
   state: (a, b) => URGENCY[a.state] - URGENCY[b.state],
   since: (a, b) => b.state_since_ms - a.state_since_ms,
-  clients: (a, b) => sumClients(b, "attempts") - sumClients(a, "attempts"),
+  clients: (a, b) => sumClients(b, "recent_attempts") - sumClients(a, "recent_attempts"),
   reason: compareAsText((vip) => vip.reason),
 };
 
@@ -86,12 +86,13 @@ function formatVipOwner(vip) {
   return describeHolder(vip);
 }
 
+const formatAnswers = (answers, attempts) => `${answers.toLocaleString("en")} of ${attempts.toLocaleString("en")}`;
+
 function formatAnsweredClients(vip) {
   if (!vip.clients?.length) {
     return "";
   }
-  const [answers, attempts] = ["answers", "attempts"].map((key) => sumClients(vip, key).toLocaleString("en"));
-  return `${answers} of ${attempts}`;
+  return formatAnswers(sumClients(vip, "recent_answers"), sumClients(vip, "recent_attempts"));
 }
 
 /* Returns the reason why a VIP is unheld, unreachable, not serving or failing a check, or null if the VIP has
