@@ -20,7 +20,7 @@ AS_USER = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"
 def test_the_tour(say):
     with Tour("quickstart", build=True) as tour:
         assert tour.end() == 0, tour.text
-    for words in ("took over the VIP web", "The outage lasted", "node drained", "node failed", "has been removed"):
+    for words in ("took over the VIP web", "The outage lasted", "node drained", "node failed", "port 8080/tcp of VIP web fails", "has been removed"):
         assert words in tour.text, tour.text
     tour.assert_gone()
     say("; ".join(f"{ms} ms" for ms in tour.figures(r"outage lasted (\d+) ms")))
