@@ -161,3 +161,10 @@ def test_a_wrong_argument_is_told():
 def test_an_arbiter_needs_two_nodes():
     code, text = nemesis("--arbiter", "gateway")
     assert code == 2 and "only a pair has an arbiter" in text, text
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("seed", [1000, 1001, 1008, 1014])
+def test_the_status_says_what_the_clients_of_ports_get(seed):
+    code, text = nemesis("--ports", "--seed", str(seed))
+    assert code == 0, violation_first(text)

@@ -41,7 +41,7 @@ def start_story(seed, options, folder):
     command = [sys.executable, isolation.__file__, TOP / "tests" / "nemesis", "--seed", seed, *options]
     with open(log, "wb") as file:
         process = spawn(command, by="TERM", stdin=subprocess.DEVNULL, stdout=file, stderr=subprocess.STDOUT)
-    return Run(seed, get_plot(seed) if "--site" in options else "outages", process, log, time.monotonic())
+    return Run(seed, get_plot(seed) if "--site" in options else options[0].removeprefix("--"), process, log, time.monotonic())
 
 
 def report_story(run):
