@@ -9,8 +9,10 @@ from cluster import CALM, Cluster
 from receivers import WEB, run_inbox
 from service_probes import read_metric
 from test_stale_primary import ask_servers, give_role, run_site, wait_for_servers
-from waits import after, eventually, stays
+from test_wrong_changes import run_clients
+from waits import after, eventually, stays, wait_listening
 from wall_clock import DAY_S, WallClock
+from witness import spawn
 
 pytestmark = pytest.mark.release
 
@@ -44,6 +46,38 @@ def test_paused_database_restarts_without_a_page_and_still_follows_a_promotion()
         eventually(lambda: cluster.vip("db")["owner"], None)
         assert "paused_until_ms" not in cluster.vip("db")
         eventually(lambda: "db" in json.dumps(list_messages("http")))
+
+
+@pytest.mark.limit(300)
+def test_stopped_port_of_a_paused_vip_moves_it_only_after_the_pause():
+    def start_server(node):
+        server = spawn(["ip", "netns", "exec", node.netns, "busybox", "httpd", "-f", "-p", "8081"], first=True)
+        wait_listening(node.netns, ":8081")
+        return server
+
+    def list_working_nodes():
+        return {row["node"] for row in a.vipctl("vip", "show", "web")["readiness"] if row["state"] == "works"}
+
+    with Cluster(3, profile=CALM) as cluster, run_inbox(cluster) as list_messages:
+        servers = {node.name: start_server(node) for node in cluster}
+        a = cluster.start().wait_formed()["a"]
+        a.vipctl("vip", "add", "10.77.1.1/16", "--name", "web", "--stateless", "yes", "--prefer", "a=100", "--wait")
+        a.vipctl("notify", "add", "ops", "--webhook", WEB, "--severity", "warning")
+        with run_clients(cluster, [("10.77.1.1", 8081)]):
+            eventually(list_working_nodes, {"a", "b", "c"})
+            moved = cluster.vip("web")["moved"]
+            a.vipctl("vip", "pause", "web")
+            servers["a"].kill()
+            stays(lambda: cluster.vip("web")["moved"], moved, until=after(9))
+            restarted = start_server(a)
+            a.vipctl("vip", "resume", "web")
+            stays(lambda: cluster.vip("web")["moved"], moved, until=after(5))
+            assert list_messages("http") == [] and not {"outage", "not-serving"} & set(list_kinds(a))
+
+            a.vipctl("vip", "pause", "web", "--for", "5s")
+            restarted.kill()
+            eventually(lambda: cluster.vip("web")["owner"], lambda owner: owner != "a")
+            assert "paused_until_ms" not in cluster.vip("web")
 
 
 def test_pause_outlasts_leaders_restarts_and_jumps_of_the_wall_clock():

@@ -32,9 +32,9 @@ services:
 
 
 @contextlib.contextmanager
-def run_clients(cluster):
+def run_clients(cluster, targets):
     """Yields the times at which each target has accepted a connection."""
-    answers = {target: [] for target in TARGETS}
+    answers = {target: [] for target in targets}
     stopped = threading.Event()
 
     def ask(target):
@@ -42,7 +42,7 @@ def run_clients(cluster):
             with contextlib.suppress(OSError), kernel.inside(cluster.client, lambda: socket.create_connection(target, 0.5)):
                 answers[target].append(time.monotonic())
 
-    threads = [threading.Thread(target=ask, args=[target]) for target in TARGETS]
+    threads = [threading.Thread(target=ask, args=[target]) for target in targets]
     for thread in threads:
         thread.start()
     try:
@@ -70,7 +70,7 @@ def test_wrong_changes_cost_little_and_page_nobody(say):
         a.vipctl("apply", "-f", write(), "--wait")
         a.vipctl("notify", "add", "pager", "--webhook", WEB, "--severity", "critical")
         path = cluster.folder / "export.yaml"
-        with run_clients(cluster) as answers:
+        with run_clients(cluster, TARGETS) as answers:
             eventually(lambda: all(len(times) > 30 for times in answers.values()))
             assert "8081/tcp" in a.vipctl("apply", "-f", write("8080, 8081]", "8080, 8081/udp]"), "--undo", code=UNSAFE)["error"]
             assert "8080/tcp" in a.vipctl("vip", "set", "web", "--ports", "8081", "--dry-run", code=UNSAFE)["error"]
