@@ -30,8 +30,12 @@ void blocked_units_update_report(const struct context *context, const struct uni
     struct blocked_vips blocked = {0};
 
     FOR_FIRST(unit, states.units, states.n) {
-        if (is_unit_blocked(unit, &own_report_get(own)->faults.blocked) &&
-            may_hold_vip(context, &context->table->vips[unit->vip]) &&
+        const struct vip *vip = &context->table->vips[unit->vip];
+
+        if (vip_is_paused(vip) && context_owns_vip(context, vip)) {
+            continue; /* An administrator may mask or reinstall the unit meanwhile. */
+        }
+        if (is_unit_blocked(unit, &own_report_get(own)->faults.blocked) && may_hold_vip(context, vip) &&
             !blocked_vips_contain(&blocked, unit->vip)) {
             blocked.slots[blocked.n] = (uint16_t)unit->vip;
             blocked.n++;

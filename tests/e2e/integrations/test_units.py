@@ -214,7 +214,12 @@ def test_unit_of_a_paused_vip_is_left_to_a_person_but_ends_with_the_lease(scene)
 
     scene.c.vipctl("vip", "pause", "web", "--wait")
     owner.systemctl("stop", "app")
-    stays(scene.find_hosts_running, [], until=after(1))
+    owner.run("mv", "/etc/systemd/system/app.service", "/root/app-unit")
+    owner.systemctl("mask", "app")
+    stays(scene.find_hosts_running, [], until=after(5))
+    owner.systemctl("unmask", "app")
+    owner.run("mv", "/root/app-unit", "/etc/systemd/system/app.service")
+    owner.systemctl("daemon-reload")
     owner.systemctl("start", "app")
     stays(scene.find_hosts_running, [name], until=after(3))
     assert scene.c.vipctl("vip", "show", "web")["moved"] == moved
