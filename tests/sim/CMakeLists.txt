@@ -124,6 +124,8 @@ add_test(NAME sim_clients_periodic_probe COMMAND sim --failing-servers --auto --
 add_test(NAME sim_clients_deaf_owner COMMAND sim --arp-limit --failing-servers --auto --pair --seeds 7185)
 add_test(NAME sim_clients_many_vips COMMAND sim --many-vips --auto --pair --blows room --seeds 1)
 # VIPs change their kind while hosts are cut off.
+add_seeds(ports 1 10 60 --ports --faults 30)
+add_seeds(ports_stateless 1 10 60 --ports --stateless --faults 30)
 add_seeds(kinds 1 20 80 --kinds --faults 30)
 add_seeds(kinds_pair 1 10 40 --kinds --pair --auto --faults 30)
 # Nodes ask each other's VIPs: with nodes that die, and for long times in which none does.

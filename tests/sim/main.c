@@ -41,6 +41,7 @@ static const char *USAGE =
     "  --restarts         nodes announce restarts all the while, and get longer leases\n"
     "  --pair             two nodes with an arbiter, which take over from each other\n"
     "  --stateless        some VIPs are stateless, and must be served without a quorum in the end\n"
+    "  --ports            nodes report random verdicts on the ports of VIPs\n"
     "  --kinds            as --stateless, and VIPs change their kind while hosts are cut off\n"
     "  --clients          one blow at a time; clients with ARP caches judge the stateless VIPs; goes with --pair\n"
     "  --arp-limit        as --clients, and the switch drops ARP above 15 frames a second\n"
@@ -328,7 +329,7 @@ int main(int argc, char **argv)
         {"slow-kernel", no_argument, NULL, 'k'},   {"slow-disks", no_argument, NULL, 'D'},
         {"loss", required_argument, NULL, 'P'},    {"faulty", no_argument, NULL, 'F'},
         {"survival", no_argument, NULL, 'V'},      {"restarts", no_argument, NULL, 'U'},
-        {"pair", no_argument, NULL, 'p'},
+        {"pair", no_argument, NULL, 'p'},          {"ports", no_argument, NULL, 'o'},
         {"takeovers", no_argument, NULL, 'O'},     {"stateless", no_argument, NULL, 'Z'},
         {"patient", no_argument, NULL, '~'},       {"units", no_argument, NULL, 'u'},
         {"auto", no_argument, NULL, 'a'},          {"stalls", no_argument, NULL, 'T'},
@@ -410,6 +411,9 @@ int main(int argc, char **argv)
             break;
         case 'p':
             options.pair = true;
+            break;
+        case 'o':
+            options.ports = true;
             break;
         case 'K':
             options.kinds = true;

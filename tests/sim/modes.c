@@ -41,6 +41,7 @@ bool modes_validate(const struct options *options)
         {"--units", options->units, MODE_PASSIVE},
         {"--maintenance", options->maintenance, 0},
         {"--reach", options->reach, 0},
+        {"--ports", options->ports, 0},
         {"--slow-kernel", options->slow_kernel, MODE_FAILS_NODES},
         {"--restarts", options->restarts, MODE_FAILS_NODES},
         {"--pair", options->pair, options->clients.is_on ? MODE_PASSIVE : MODE_FAILS_NODES},

@@ -697,6 +697,7 @@ static void one(struct sim_node *node)
         return;
     }
     fsm_found(node);
+    verdicts_poll(node);
     bool timers_first = chance_permille(&world.work, 500);
     if (timers_first && timer(node)) {
         return;

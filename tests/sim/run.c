@@ -190,6 +190,9 @@ static void dispatch(struct timer *timer)
     case TIMER_KINDS:
         kinds_handle_timer();
         break;
+    case TIMER_VERDICTS:
+        verdicts_handle_timer();
+        break;
     case TIMER_STATELESS:
         stateless_handle_timer();
         break;
@@ -379,6 +382,9 @@ enum violation run_seed(uint64_t seed, const struct options *options, struct sch
     }
     if (world.kinds) {
         kinds_start_mode();
+    }
+    if (options->ports) {
+        verdicts_start_mode();
     }
     if (options->restarts) {
         restarts_start_mode();

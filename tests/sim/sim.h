@@ -357,7 +357,7 @@ struct sim_node
     struct vip_spec spec;
     struct move move;
     struct replica replica;
-    bool found_proposed, started_raft;
+    bool found_proposed, started_raft, has_verdicts_due;
     uint64_t fenced_changed;
     address_set vips_told; /* addresses of VIPs that the core knows of */
     address_set adopted; /* addresses that an earlier run left behind its fence, which is in force still */
@@ -538,6 +538,7 @@ enum timer_kind
     TIMER_HELLO,
     TIMER_STATELESS,
     TIMER_KINDS,
+    TIMER_VERDICTS,
 };
 struct timer
 {
@@ -602,6 +603,11 @@ void units_handle_power_loss(const struct sim_node *node);
 /* restarts.c */
 void restarts_start_mode(void);
 void restarts_handle_timer(int host); /* host -1: the next announcement */
+
+/* verdicts.c */
+void verdicts_start_mode(void);
+void verdicts_handle_timer(void);
+void verdicts_poll(struct sim_node *node); /* Call it in the daemon's turn. */
 
 /* kinds.c */
 void kinds_start_mode(void);
@@ -916,7 +922,7 @@ struct options
     uint64_t seconds; /* bound of the time with faults, 0 = none */
     uint64_t luck;    /* another one: the same cluster and faults, other times, losses and clients */
     bool trace;
-    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, voters, restarts, pair, takeovers, stateless, kinds;
+    bool maintenance, reach, answers, slow_kernel, slow_disks, survival, voters, restarts, pair, takeovers, stateless, kinds, ports;
     bool automatic, is_patient, stalls, units;
     struct clients_options clients;
     bool faulty; /* one member tells wrong things */
