@@ -717,7 +717,7 @@ const struct condition_type CONDITION_TYPES[] = {
     [CONDITION_CLIENTS_UNANSWERED] = {
         .code = "clients-unanswered",
         .effects = EFFECT_LAST_CHOICE,
-        /** VIEW_PLACEMENT: After a planned move to the node, the VIP's clients [got no answer](../configure/health.md#without-a-check). */
+        /** VIEW_PLACEMENT: After a planned move to the node, the VIP's clients got no answer. This occurs only during an upgrade. */
         .in[VIEW_PLACEMENT] = {"its clients got no answer there"},
         .in[VIEW_WAIT] = {"{vip} is held by {node}, but its clients get no answer there"},
         /** VIEW_MOVE: A planned move of the VIP was undone, because one of its ports failed on the new node. */
