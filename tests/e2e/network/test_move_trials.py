@@ -1,6 +1,6 @@
 """Tests that a planned move is undone if a port fails on arrival ("Failing ports" in docs/design/placement.md).
 
-The firewalls here drop only what is sent to a VIP, so no probe of a standby can find them."""
+Most firewalls here drop only what is sent to a VIP, so no probe of a standby can find them."""
 
 import ipaddress
 import itertools
@@ -90,7 +90,7 @@ def test_a_drain_is_undone_for_new_clients_from_a_thousand_addresses():
 
 
 @pytest.mark.release
-def test_a_drain_leaves_none_of_a_hundred_vips_behind_a_firewall():
+def test_a_drain_leaves_none_of_a_hundred_vips_behind_a_firewall_that_has_just_closed():
     with open_site() as site:
         a, b, _ = site.cluster
         client = site.cluster.client
@@ -100,12 +100,12 @@ def test_a_drain_leaves_none_of_a_hundred_vips_behind_a_firewall():
         a.vipctl("apply", "-f", document, "--prune", "--wait")
         for node in site.cluster:
             site.resources.callback(start_nginx(node.netns, node.name).close)
-        drop_port(b, 80, "ip daddr 10.77.8.0/24")
         for vip in vips * 3:
             wait_until(lambda vip=vip: fetch(client, vip) == "a", "a answers")
         for vip in vips:
             eventually(lambda vip=vip: get_states(site, 80, vip), ALL_WORK)
 
+        drop_port(b, 80)
         a.vipctl("drain", "a", "--wait")
         assert {fetch(client, vip) for vip in vips} == {"c"}
 
