@@ -32,7 +32,8 @@ def assert_undone(node, *command):
     assert error["cause"] == "not-in-effect" and f"{PORT}/tcp" in error["error"]
 
 
-@pytest.mark.parametrize(("vip", "stateless"), [(VIP4, "no"), pytest.param(VIP6, "yes", marks=pytest.mark.release)])
+@pytest.mark.release
+@pytest.mark.parametrize(("vip", "stateless"), [(VIP4, "no"), (VIP6, "yes")])
 def test_a_drain_without_clients_returns_to_the_drained_node_until_it_is_forced(vip, stateless):
     with open_site(vip, stateless=stateless) as site:
         a, b, _ = site.cluster
