@@ -111,10 +111,9 @@ static enum probe_result read_reply(const struct port_probe *probe, int fd)
 {
     struct sockaddr_storage name;
     struct endpoint sender;
-    uint16_t id;
 
-    ssize_t n_bytes = recvfrom(fd, &id, sizeof id, 0, (struct sockaddr *)&name, &(socklen_t){sizeof name});
-    if (n_bytes != sizeof id || id != probe->query_id || !sockaddr_to_endpoint(&name, &sender)) {
+    ssize_t n_bytes = recvfrom(fd, nullptr, 0, 0, (struct sockaddr *)&name, &(socklen_t){sizeof name});
+    if (n_bytes < 0 || !sockaddr_to_endpoint(&name, &sender)) {
         return PROBE_SILENT;
     }
     return endpoint_equal(&sender, &probe->to) ? PROBE_ANSWERED : PROBE_ANSWERED_ELSEWHERE;

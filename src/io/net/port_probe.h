@@ -24,7 +24,7 @@ struct port_probe
     struct addr from;
     struct endpoint to;
     unsigned ifindex;  /* If it is 0, the routes choose the interface. */
-    uint16_t query_id; /* a random number, which the reply to a DNS query must repeat */
+    uint16_t query_id; /* a random number */
 };
 
 /* Sends the probe. Returns its socket, which the caller must close, or a negative errno. The socket of a SYN
