@@ -6,6 +6,7 @@
 
 #include "api/request/link_holder.h"
 #include "api/vip/served.h"
+#include "table/vip/readiness.h"
 #include "table/vip/serving.h"
 #include "table/vip/units.h"
 
@@ -15,6 +16,7 @@
 /* A leader gives up waiting for them after this time. An earlier leader has recorded what ended so long
  * before. */
 #define HANDOVER_MS 10000
+#define PORT_VERDICT_MS 5500
 #define CLOCK_ERROR_MAX_MS 60000
 /* One event has one start and one end for all its VIPs. Their own may differ by one poll of the log. */
 #define SAME_TIME_MS (SERVICE_LOG_INTERVAL_MS + 50)
@@ -158,6 +160,24 @@ static struct outage find_unrecorded_outage(const struct scan *scan, int slot)
     return outage;
 }
 
+/* A new holder needs a few seconds to find that a port fails there too. */
+static bool may_port_fail_again(const struct scan *scan, int slot)
+{
+    const struct vip *vip = &scan->call->table->vips[slot];
+    const struct learnt_port *ports;
+
+    if (vip->owner == SLOT_NONE || scan->call->view->wall_ms >= vip->moved_ms + PORT_VERDICT_MS) {
+        return false;
+    }
+    unsigned n_ports = readiness_get_ports(scan->call->table, slot, &ports);
+    FOR_FIRST(port, ports, n_ports) {
+        if (learnt_port_get_sign(port, vip->owner) != PORT_SIGN_CLIENT_ANSWERED) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns the time at which the VIP has recovered, or 0 while that is not certain. */
 static int64_t find_recovery_ms(const struct scan *scan, int slot)
 {
@@ -171,13 +191,13 @@ static int64_t find_recovery_ms(const struct scan *scan, int slot)
     int64_t recovery_ms = service_log_get_recovery_ms(entry);
     bool may_units_fail_again = units_follow_vip(table, vip) &&
                                 scan->call->view->wall_ms < MAX(recovery_ms, vip->moved_ms) + UNIT_TRIAL_MS;
-    return may_units_fail_again ? 0 : recovery_ms;
+    return may_units_fail_again || may_port_fail_again(scan, slot) ? 0 : recovery_ms;
 }
 
 /* The event waits, because a gap that follows closely is the same outage. The end of a page does not wait. */
 static bool is_ready_for_event(const struct scan *scan, int slot, const struct outage *outage)
 {
-    if (outage->period.until_ms == 0) {
+    if (outage->period.until_ms == 0 || may_port_fail_again(scan, slot)) {
         return false;
     }
     if (!outage->has_lost_holder && !outage->has_lacked_quorum &&

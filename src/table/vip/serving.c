@@ -218,6 +218,9 @@ bool serving_fault_needs_long_grace(const struct table *table, int slot)
     return fault.kind == CONDITION_UNIT_FAILED || fault.is_role || fault.kind == CONDITION_NO_BGP_ROUTER;
 }
 
+/* A port's failure must last for three seconds, and the next survey of the ports comes within half of one. */
+static const struct check_lag PORT_LAG = {.failure_ms = 3600, .recovery_ms = 300};
+
 /* On average, the first of `n_runs` comes half an interval after the change. */
 static uint32_t estimate_lag_ms(const struct check_spec *check, uint32_t n_runs)
 {
@@ -235,6 +238,9 @@ static struct check_lag get_lag(const struct check_spec *check)
 
 struct check_lag serving_get_lag_on_node(const struct table *table, const struct vip *vip, int node)
 {
+    if (vip->prev == node && vip->cause.kind == CONDITION_PORT_DEAD) {
+        return PORT_LAG;
+    }
     return get_lag(find_failing_required_check(table, vip, node));
 }
 
@@ -244,6 +250,9 @@ struct check_lag serving_get_lag_of_condition(const struct table *table, const s
         int check = table_check_by_name(table, fault->detail);
 
         return get_lag(check != SLOT_NONE ? &table->checks[check].spec : NULL);
+    }
+    if (fault->kind == CONDITION_PORT_DEAD) {
+        return PORT_LAG;
     }
     if (fault->kind == CONDITION_BACKENDS_FAIL) {
         int service = table_service_by_name(table, fault->detail);
