@@ -277,6 +277,7 @@ const char *vipd_version(void);
  *   takeover.report -> between nodes only: the end of the sender's log
  *   uptime.report -> between nodes only: when the sender has served its VIPs without a quorum
  *   clients.report -> between nodes only: what the clients of the sender's VIPs get
+ *   ports.doubt -> between nodes only: a port of the sender has begun to fail
  *   ports.probe -> between nodes only: a port of the sender that is to be probed
  *   ports.probed -> between nodes only: the result of that probe
  *   ports.report -> between nodes only: the sender's verdicts on ports

@@ -28,6 +28,7 @@
  * - The pauses of VIPs (pause.md) with their clock, `COMMAND_PAUSE`, and the events `vip-pause` and `vip-resume`.
  * - A check says whether it has passed since its last change (changes.md).
  * - The keys `source` and `pending` of `notify.report`, with which nodes take turns (notifications.md).
+ * - The requests `ports.doubt`, `ports.probe`, `ports.probed` and `ports.report` (readiness.md).
  * - The learnt ports with the nodes' verdicts (readiness.md), `COMMAND_PORTS`, and `ignore-ports` for VIPs. Drains, pins and
  *   moves record whether they were forced, and a VIP has the origin of its planned move.
  * - The members of an outage, ordinary outages, and the gap of a failover (serving.md).

@@ -84,6 +84,7 @@ static const struct api_operation OPERATIONS[] = {
     { "hook.own", API_OWN, .read = api_list_local_hook_runs },
     { "service.report", .kind = API_REPORT },
     { "clients.report", .kind = API_REPORT },
+    { "ports.doubt", .kind = API_REPORT },
     { "ports.probe", .kind = API_REPORT },
     { "ports.probed", .kind = API_REPORT },
     { "ports.report", .kind = API_REPORT },

@@ -36,6 +36,7 @@ struct node_port
     bool is_udp;
     const struct port_entry *user; /* any entry with this port; valid only in port_probes_ask() */
     bool is_expected;              /* The probe has been answered on some holder. */
+    bool is_expired;
     enum probe_need need;
     struct probe_request_state request;
     struct probe_record result;
@@ -199,7 +200,11 @@ static void ask_for_node_ports(struct port_probes *probes, uint64_t now_ms)
         if (is_hopeless && port->need == PROBE_NEED_ROUTINE) {
             interval_ms = UNANSWERED_INTERVAL_MS;
         }
+        if (port->is_expired && port->is_expected) {
+            interval_ms = INTERVALS_MS[PROBE_NEED_URGENT];
+        }
         if (is_due(&port->request, interval_ms, now_ms)) {
+            port->is_expired = false;
             (void)ask_node(probes, find_probers(probes->context, port->user),
                            (struct port_probe_message){.at = port->at, .is_udp = port->is_udp},
                            &port->request);
@@ -256,6 +261,13 @@ bool port_probes_ask(struct port_probes *probes, const struct port_list *list)
     bool has_urgent_probes = ask_for_vips(probes, &probes->urgent, list, now_ms);
     bool has_routine_probes = ask_for_vips(probes, &probes->routine, list, now_ms);
     return has_urgent_probes || has_routine_probes;
+}
+
+void port_probes_expire(struct port_probes *probes)
+{
+    FOR_FIRST(port, probes->node_ports, probes->n_node_ports) {
+        port->is_expired = true;
+    }
 }
 
 /* ---------------------------------------------------------------- Results */

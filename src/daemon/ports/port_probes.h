@@ -23,6 +23,9 @@ void port_probes_fill_sample(const struct port_probes *probes, const struct port
 /* Asks for the probes that are due, as far as the limits allow. Returns whether a VIP still waits for one. */
 bool port_probes_ask(struct port_probes *probes, const struct port_list *list);
 
+/* Makes the probes of this node's own addresses due, unless they are recent. */
+void port_probes_expire(struct port_probes *probes);
+
 /* Stores the arguments of a "ports.probed". Returns whether the result can change a verdict. */
 bool port_probes_receive(struct port_probes *probes, const struct port_list *list, const struct value *args);
 

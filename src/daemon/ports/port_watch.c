@@ -3,6 +3,7 @@
 #include "daemon/ports/port_watch.h"
 
 #include "base/heap.h"
+#include "daemon/cluster/forward.h"
 #include "daemon/ports/port_counts.h"
 #include "daemon/ports/port_probes.h"
 #include "daemon/ports/port_updates.h"
@@ -16,6 +17,8 @@ constexpr uint64_t BUSY_INTERVAL_MS = 450; /* while clients come, or probes or u
 constexpr uint64_t IDLE_INTERVAL_MS = CLIENT_REPORT_INTERVAL_MS - 100;
 constexpr uint64_t REPORT_INTERVAL_MS = 900;
 constexpr uint64_t RESEND_INTERVAL_MS = 400;
+constexpr uint64_t WARNING_INTERVAL_MS = 1000;
+constexpr size_t WARNING_ARENA_BYTES = 1 << 16;
 constexpr unsigned COMMANDS_PER_SURVEY_MAX = 16;
 constexpr uint64_t NAT_SEARCH_INTERVAL_MS = 10000;
 constexpr uint64_t HOUR_MS = 3600ull * 1000;
@@ -35,6 +38,7 @@ struct port_watch
     uint64_t interval_ms;    /* from then to the next one */
     uint64_t reported_ms;    /* when the counts were last published */
     uint64_t sent_ms;        /* when updates were last sent */
+    uint64_t warned_ms;      /* when the other nodes were last asked to look at their ports */
     uint64_t searched_ms;    /* when the connections of unused ports were last listed */
     uint64_t judged_index;   /* the last log entry that had been applied at the last judgement */
     uint64_t followed_index; /* the same for `trial_index` */
@@ -59,6 +63,7 @@ struct judgement
     uint64_t now_ms;
     uint64_t known_groups[GROUPS_MAX / 64]; /* For these, `judged_groups` is valid. */
     uint64_t judged_groups[GROUPS_MAX / 64];
+    bool has_new_failure;
     bool may_send;
     unsigned n_commands;
     unsigned n_updates;
@@ -314,6 +319,7 @@ static void judge_vip(struct judgement *judgement, struct port_entry **entries, 
     }
     FOR_FIRST(entry, entries, n) {
         (*entry)->impact = find_impact(judgement, *entry, does_any_port_serve);
+        judgement->has_new_failure |= (*entry)->is_learnt && tracked_port_begins_to_fail(&(*entry)->tracked);
         report_port(judgement, *entry);
         schedule_for_port(judgement->watch, *entry);
     }
@@ -349,6 +355,22 @@ static void publish_counts(struct port_watch *watch, uint64_t now_ms)
     }
 }
 
+/* A port may have been retired or closed everywhere, and then nothing must move. The other nodes would notice
+ * that only at their next routine survey. */
+static void warn_other_nodes(struct port_watch *watch, uint64_t now_ms)
+{
+    AUTO_ARENA(arena, WARNING_ARENA_BYTES);
+
+    if (now_ms < watch->warned_ms + WARNING_INTERVAL_MS) {
+        return;
+    }
+    watch->warned_ms = now_ms;
+    const struct value *args = value_map(&arena);
+    FOR_OTHERS(slot, node, watch->context) {
+        (void)forward_notify_node(watch->deps.members, node->id, "ports.doubt", args, &arena);
+    }
+}
+
 static void judge_ports(struct port_watch *watch, int self)
 {
     const struct table *table = watch->context->table;
@@ -370,6 +392,9 @@ static void judge_ports(struct port_watch *watch, int self)
         judge_vip(&judgement, &list->entries[first], end - first);
     }
     send_updates(&judgement);
+    if (judgement.has_new_failure) {
+        warn_other_nodes(watch, now_ms);
+    }
     if (port_probes_ask(watch->probes, list)) {
         hurry(watch, BUSY_INTERVAL_MS);
     }
@@ -498,6 +523,9 @@ bool port_watch_receive(struct port_watch *watch, uint64_t from, const struct co
         port_updates_receive(watch->context, watch->deps.raft, from, request->args);
     } else if (streq(request->op, "ports.probe")) {
         probe_service_receive(watch->service, from, request->args);
+    } else if (streq(request->op, "ports.doubt")) {
+        port_probes_expire(watch->probes);
+        hurry(watch, URGENT_INTERVAL_MS);
     } else if (!streq(request->op, "ports.probed")) {
         return false;
     } else if (port_probes_receive(watch->probes, &watch->list, request->args)) {

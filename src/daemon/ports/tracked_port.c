@@ -245,9 +245,13 @@ static void accept_proof(struct tracked_port *port, const uint64_t failed_ms[POR
     struct port_tenure *tenure = &port->tenure;
 
     for (int source = 0; source < PORT_SOURCES_N; source++) {
-        if (tenure->doubt_ms == 0 || failed_ms[source] < tenure->doubt_ms) {
+        bool is_part_of_doubt = tenure->doubt_ms != 0 && failed_ms[source] >= tenure->doubt_ms;
+
+        if (failed_ms[source] <= tenure->overruled_ms[source] ||
+            (!is_part_of_doubt && failed_ms[source] > get_proof_ms(tenure))) {
             continue;
         }
+        tenure->overruled_ms[source] = failed_ms[source];
         tenure->n_overruled[source] = (uint8_t)MIN(tenure->n_overruled[source] + 1, OVERRULINGS_MAX);
         if (tenure->n_overruled[source] == OVERRULINGS_MAX) {
             add_facts(port, 0, FACTS_OF_SOURCE[source]);
@@ -369,8 +373,8 @@ static void judge_holder(struct tracked_port *port, const struct port_sample *sa
     enum port_sign sign = port_rule_find_sign(&evidence);
     if (evidence.is_client_answered || evidence.at_vip == PORT_TEST_PASSED) {
         accept_proof(port, failed_ms);
-    } else if (sign == PORT_SIGN_NONE && evidence.has_socket && !port->has_probe) {
-        add_socket_facts(port); /* A server that never replies has no other sign. */
+    } else if (evidence.has_socket && port->is_udp) {
+        add_socket_facts(port); /* The server may never reply, or not from the VIP. */
     }
     if (sign == PORT_SIGN_PROBE_ANSWERED && port->sign == PORT_SIGN_CLIENT_ANSWERED &&
         tenure->served_ms != 0) {
@@ -412,17 +416,19 @@ static void judge_standby(struct tracked_port *port, const struct port_sample *s
         settle(port, port->remembered_sign, now_ms - PORT_SETTLE_MS, now_ms);
         return;
     }
-    settle(port, sign, now_ms, get_evidence_ms(port, sign, now_ms));
+    /* A port that fails everywhere at once must not seem better here than on the holder. */
+    uint64_t since_ms = is_failure(sign) ? now_ms - BACKDATING_MS : now_ms;
+    settle(port, sign, since_ms, get_evidence_ms(port, sign, now_ms));
 }
 
 void tracked_port_update(struct tracked_port *port, const struct port_sample *sample)
 {
     struct port_tenure *tenure = &port->tenure;
 
-    follow_sockets_and_probe(port, sample);
     if (tenure->moved != sample->moved || tenure->began_ms == 0) {
         begin_tenure(port, sample);
     }
+    follow_sockets_and_probe(port, sample);
     if (sample->role == PORT_ROLE_HOLDER && (port->role != PORT_ROLE_HOLDER || tenure->ready_ms == 0)) {
         tenure->ready_ms = sample->now_ms;
         tenure->pending_ms = 0;
@@ -488,6 +494,11 @@ bool tracked_port_is_open(const struct tracked_port *port, bool is_learnt)
     return tenure->settled_ms == 0 && port->sampled_ms < tenure->pending_ms + ARRIVAL_MS;
 }
 
+bool tracked_port_begins_to_fail(const struct tracked_port *port)
+{
+    return port->tenure.pending_state == PORT_FAILS && !is_failure(port->sign);
+}
+
 bool tracked_port_is_on_trial(const struct tracked_port *port)
 {
     const struct port_tenure *tenure = &port->tenure;
@@ -549,6 +560,10 @@ enum probe_need tracked_port_need_node_probe(const struct tracked_port *port)
 
     if (!port->has_probe || (!is_holder && !is_expected && port->remembered_sign == PORT_SIGN_NONE)) {
         return PROBE_NEED_NONE;
+    }
+    if (is_holder && is_expected && has_failed(&port->at_node) &&
+        port_sign_get_state(port->sign) == PORT_WORKS) {
+        return PROBE_NEED_URGENT; /* The standbys must soon learn if the probe no longer counts. */
     }
     if (port->tenure.pending_state == PORT_FAILS || port->tenure.doubt_ms != 0) {
         if (port->tenure.settled_ms == 0) {

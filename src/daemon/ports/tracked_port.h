@@ -88,7 +88,8 @@ struct port_tenure
     struct probe_record at_vip;
     uint8_t seen_facts;
     uint8_t refuted_facts;
-    uint8_t n_overruled[PORT_SOURCES_N]; /* how often the port has worked although that sign had failed */
+    uint8_t n_overruled[PORT_SOURCES_N];   /* how often the port has worked although that sign had failed */
+    uint64_t overruled_ms[PORT_SOURCES_N]; /* the time of the last such failure */
 
     enum port_state pending_state; /* what the signs have said since `pending_ms` */
     uint64_t pending_ms;
@@ -133,6 +134,9 @@ bool tracked_port_can_be_learnt(const struct tracked_port *port);
 
 /* Returns whether the port may be learnt or change its verdict within seconds. */
 bool tracked_port_is_open(const struct tracked_port *port, bool is_learnt);
+
+/* Returns whether the signs show a failure that has yet to last long enough. */
+bool tracked_port_begins_to_fail(const struct tracked_port *port);
 
 /* Returns whether a planned move to this node must still wait for the verdict. */
 bool tracked_port_is_on_trial(const struct tracked_port *port);

@@ -14,20 +14,14 @@ from cluster import ip_batch, wait_until
 from networks import add_filter, delete_filters, load_rules
 from outage_client import TOLERANCE_S, list_recorded_lengths
 from plain_site import N_CLIENTS, OTHER_PORT, PORT, TCP, UDP, VIP4, VIP6, open_site, open_socket
+from port_verdicts import ALL_WORK, SETTLED_S, drop_port, get_states, learn, run_on_all
 from published_ports import CLIENTS, NFT_DNAT, SERVER_PORT, Site, get_container
 from real_servers import Process, fetch, resolve, start_dnsmasq, start_nginx
 from restarts import restart_daemon
 from stories import cut_power
 from waits import after, eventually, stays
 
-SETTLED_S = 5  # A failure is in the table by this time.
 STRANGER = "10.77.0.249"
-ALL_WORK = {"a": "works", "b": "works", "c": "works"}
-
-
-def get_states(site, port=PORT, vip=None):
-    rows = site.cluster.any().vipctl("vip", "show", vip or site.vip)["readiness"]
-    return {row["node"]: row["state"] for row in rows if row["port"] == port}
 
 
 def list_causes(site):
@@ -36,19 +30,6 @@ def list_causes(site):
 
 def has_outage(site):
     return bool(site.cluster.any().vipctl("vip", "show", site.vip).get("outage"))
-
-
-def learn(site, ask, port, expected=ALL_WORK):
-    """Sends clients until the nodes have these verdicts."""
-    eventually(lambda: (ask(), get_states(site, port))[1], expected)
-
-
-def run_on_all(site, start):
-    return {node.name: site.resources.enter_context(contextlib.closing(start(node.netns, node.name))) for node in site.cluster}
-
-
-def drop_port(node, port, match=""):
-    add_filter(node.netns, "inet host", "input", f"{match} th dport {port} drop")
 
 
 def time_recovery(ask):
@@ -150,7 +131,7 @@ def test_a_vip_returns_to_a_server_that_binds_to_it_only_when_it_arrives():
         time_recovery(site.ask)
         site.start_server(a)
         servers[1].close()
-        wait_until(lambda: site.ask() == "a", "the VIP returns", every=0.05)
+        eventually(lambda: (site.ask(), a.vipctl("vip", "show", VIP4)["readiness"]), lambda seen: seen[0] == "a", "the VIP returns")
 
 
 @pytest.mark.release
@@ -200,10 +181,10 @@ def test_a_thousand_vips_leave_a_broken_holder_together(fault):
     with open_site() as site:
         a, client = site.cluster["a"], site.cluster.client
         vips = [str(ipaddress.ip_address("10.77.8.1") + i) for i in range(1000)]
-        lines = [f"- {{address: {vip}/16, stateless: true, prefer: {{a: 100}}}}" for vip in vips]
+        lines = [f"  v{i}: {{address: {vip}/16, stateless: true, prefer: {{a: 100}}}}" for i, vip in enumerate(vips)]
         document = a.data.parent / "vips.yaml"
         document.write_text("\n".join(["vips:", *lines, ""]))
-        a.vipctl("apply", "-f", document, "--wait")
+        a.vipctl("apply", "-f", document, "--prune", "--wait")
         servers = run_on_all(site, start_nginx)
         # The client's neighbour table has no room for so many addresses.
         ip_batch([f"route add 10.77.8.0/22 via {a.ip4}"], client)
@@ -308,9 +289,10 @@ def test_passive_ftp_and_outgoing_flows_have_no_ports():
 
         def make_command(directory):
             directory.chmod(0o555)
-            options = ["listen=YES", "anonymous_enable=YES", "ftp_username=nobody", f"anon_root={directory}", "isolate_network=NO",
+            options = ["listen=YES", "anonymous_enable=YES", "ftp_username=daemon", f"anon_root={directory}", "isolate_network=NO",
                        f"secure_chroot_dir={directory}", "pasv_min_port=30000", "pasv_max_port=30002", "seccomp_sandbox=NO"]  # fmt: skip
-            return ["vsftpd", *[f"-o{option}" for option in options]]
+            (directory / "conf").write_text("\n".join([*options, ""]))
+            return ["vsftpd", directory / "conf"]
 
         def list_files():
             with ftplib.FTP(VIP4, "anonymous", timeout=5) as session:
