@@ -5,3 +5,5 @@
   changelog: A former primary stays barred until its program says so
 - pattern: 'exit 3 instead of 0 .*would lose its role check'
   changelog: If a script removes a VIP's last role check, add `--force`
+- pattern: 'exit 3 instead of 0 .*(would close ports|would get the address|would no longer answer)'
+  changelog: If a script closes a port that clients use
