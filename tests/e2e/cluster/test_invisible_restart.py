@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 
 import pytest
 
@@ -95,16 +96,33 @@ def keep_processors_busy(n_per_processor):
         yield
 
 
+def describe_restart_times(hosts):
+    """Returns how long the restarts took from their announcement until the first VIP was held again. The lease lasts just under 3 s."""
+    times = []
+    for host in hosts:
+        announced = None
+        for at, text in re.findall(r"^\[ *([\d.]+)\].*(exiting for a restart|holding VIP)", host.read_journal("-u", "vipd"), re.MULTILINE):
+            if text != "holding VIP":
+                announced = float(at)
+            elif announced is not None:
+                times.append(float(at) - announced)
+                announced = None
+    return f"{len(times)} restarts, the longest in s: " + " ".join(f"{seconds:.2f}" for seconds in sorted(times, reverse=True))
+
+
 @pytest.mark.release
 @pytest.mark.exclusive
 @pytest.mark.limit(1800)
 @pytest.mark.parametrize("n_busy", [pytest.param(0, id="idle"), pytest.param(8, id="busy")])
-def test_twenty_rolling_restarts_under_systemd(n_busy):
+def test_twenty_rolling_restarts_under_systemd(n_busy, say):
     with systemd_hosts(["a", "b", "c"], DEFAULT_TIMING) as (cluster, hosts), RestartSite(cluster, hosts) as site:
         site.start()
         site.add_vips(STATELESS_VIPS + EXCLUSIVE_VIPS)
         site.add_service()
-        with site.assert_nothing_changes(), keep_processors_busy(n_busy):
-            for _ in range(20):
-                for node in cluster:
-                    site.restart(node)
+        try:
+            with site.assert_nothing_changes(), keep_processors_busy(n_busy):
+                for _ in range(20):
+                    for node in cluster:
+                        site.restart(node)
+        finally:
+            say(describe_restart_times(hosts.values()))

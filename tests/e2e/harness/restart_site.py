@@ -178,8 +178,8 @@ class RestartSite:
         return all(list_up_nodes(asked) >= {node.name for node in self.running} for asked in self.running)
 
     def restart(self, node, away_s=0):
-        """Restarts the daemon, and waits until it has replaced the packet fence and holds its VIPs."""
-        n_holds = self._count_holds(node) + len({flow[1] for flow in self.flows.values()} & node.addresses())
+        """Restarts the daemon, and waits until it has replaced the packet fence."""
+        logged = len(node.log_text())
         if self.hosts:
             self.hosts[node.name].systemctl("restart", "vipd")
         else:
@@ -189,11 +189,8 @@ class RestartSite:
             node.start()
         if 2 * len(self.running) > len(self.cluster.nodes):
             wait_until(self._are_all_up, "all nodes are up")
-        eventually(lambda: self._count_holds(node), lambda count: count >= n_holds, f"{node.name} holds its VIPs again")
-
-    def _count_holds(self, node):
-        log = self.hosts[node.name].read_journal("-u", "vipd", "--output=cat") if self.hosts else node.log_text()
-        return log.count("holding VIP")
+        else:
+            wait_until(lambda: " hold: " in node.log_text()[logged:], f"{node.name} holds its VIPs again")
 
     # -- the watch --
 
@@ -220,7 +217,7 @@ class RestartSite:
 
     def _list_events(self):
         events = self.vipctl(self.running[0], "history", "--limit", "1000")
-        return {(event["number"], event["kind"], event["subject"]) for event in events if event["kind"] not in EVENTS_OF_A_RESTART}
+        return {event["number"]: event for event in events if event["kind"] not in EVENTS_OF_A_RESTART}
 
     @contextlib.contextmanager
     def _monitor_kernel(self, node):
@@ -261,7 +258,7 @@ class RestartSite:
             client.send_signal(signal.SIGUSR1)
             lost = json.loads(client.stdout.readline())
             deleted = {name: lines for name, list_deletions in monitors.items() if (lines := list_deletions())}
-            new_events = self._list_events() - events
+            new_events = [event for number, event in self._list_events().items() if number not in events]
             assert not (lost or deleted or new_events), f"lost packets: {lost}\ndeleted: {deleted}\nnew events: {new_events}"
             eventually(lambda: sorted(self._describe() ^ before), [], "the same kernels and the same status")
 
