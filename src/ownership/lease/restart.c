@@ -8,8 +8,9 @@
  * log entry. It is handled as a change of the timing, whose rules make the promise safe (pace.c).
  */
 
-#include "ownership/lease/lease_private.h"
+#include "ownership/lease/restart.h"
 
+#include "ownership/lease/lease_private.h"
 #include "table/bgp.h"
 #include "table/timing.h"
 
@@ -36,6 +37,11 @@ void core_cancel_restart(struct core *core)
 bool restart_is_announced(const struct core *core, int node)
 {
     return node == core->slot ? core->restart_announced != 0 : core->hearing[node].last.restarts;
+}
+
+bool core_has_restarted_without_leader(const struct core *core, int node)
+{
+    return restart_is_announced(core, node) && core->lead.leader == 0;
 }
 
 /* Returns whether one of `nodes` has a disk that is too slow for the log entry of a restart. The daemon
