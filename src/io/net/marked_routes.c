@@ -29,6 +29,16 @@ static uint64_t digest_attribute(const struct nlattr *attribute)
     return 0; /* The kernel lists some attributes only if they are not zero, and others always. */
 }
 
+static uint64_t digest_numbers(const uint32_t *numbers, size_t n)
+{
+    uint64_t digest = FNV64_OFFSET_BASIS;
+
+    FOR_FIRST(number, numbers, n) {
+        digest = (digest ^ *number) * FNV64_PRIME;
+    }
+    return digest;
+}
+
 static uint64_t add_address(uint64_t digest, const struct addr *addr)
 {
     return addr->family == 0 ? digest : fnv64_update(digest, addr->bytes, addr_size(addr));
@@ -43,7 +53,7 @@ static uint64_t digest_route(const struct parsed_route *route)
         header->rtm_type,   header->rtm_family == AF_INET ? header->rtm_scope : 0, /* IPv6 stores no scope. */
         route->table,       route->priority,
     };
-    uint64_t digest = fnv64_update(FNV64_OFFSET_BASIS, fields, sizeof fields);
+    uint64_t digest = digest_numbers(fields, LENGTH(fields));
 
     digest = add_address(digest, &route->destination.addr);
     digest = add_address(digest, &route->preferred_source);
@@ -91,7 +101,7 @@ static uint64_t digest_rule(const struct nlmsghdr *message, const struct parsed_
                                header->action,
                                header->flags & FIB_RULE_INVERT,
                                (uint32_t)rule->suppress_prefixlen};
-    uint64_t digest = fnv64_update(FNV64_OFFSET_BASIS, fields, sizeof fields);
+    uint64_t digest = digest_numbers(fields, LENGTH(fields));
     struct nlattr *attribute = nullptr;
     int n_left = 0;
 
