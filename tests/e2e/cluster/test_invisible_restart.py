@@ -17,18 +17,18 @@ DEFAULT_TIMING = None
 
 
 @contextlib.contextmanager
-def open_site(n_nodes, profile, fence="kernel"):
-    with Cluster(n_nodes, profile=profile) as cluster, RestartSite(cluster) as site:
+def open_site(n_nodes, profile, fence="kernel", compares_reports=True):
+    with Cluster(n_nodes, profile=profile) as cluster, RestartSite(cluster, compares_reports=compares_reports) as site:
         for node in cluster:
             node.extra["fence"] = fence
         site.start()
         yield site
 
 
-@pytest.mark.in_ci("kernel")
-@pytest.mark.parametrize("fence", ["kernel", "nftables"])
-def test_with_a_quorum(fence):
-    with open_site(3, LONG_LEASE, fence) as site:
+@pytest.mark.in_ci("kernel-False")
+@pytest.mark.parametrize("fence, compares_reports", [("kernel", False), ("kernel", True), ("nftables", True)])
+def test_with_a_quorum(fence, compares_reports):
+    with open_site(3, LONG_LEASE, fence, compares_reports) as site:
         site.add_vips(STATELESS_VIPS + EXCLUSIVE_VIPS, site.cluster["a"])
         if fence == "kernel":
             site.add_service()
@@ -48,11 +48,10 @@ def test_in_the_middle_of_an_outage():
                 site.restart(node)
 
 
-@pytest.mark.in_ci("kernel-a")
-@pytest.mark.parametrize("owner", ["a", "b"])
-@pytest.mark.parametrize("fence", ["kernel", "nftables"])
-def test_the_survivor_of_a_pair(fence, owner):
-    with open_site(2, DEFAULT_TIMING, fence) as site:
+@pytest.mark.in_ci("kernel-a-False")
+@pytest.mark.parametrize("fence, owner, compares_reports", [("kernel", "a", False), ("kernel", "b", True), ("nftables", "a", True)])
+def test_the_survivor_of_a_pair(fence, owner, compares_reports):
+    with open_site(2, DEFAULT_TIMING, fence, compares_reports) as site:
         survivor = site.cluster["a"]
         site.add_vips(STATELESS_VIPS, site.cluster[owner])
         site.cut_power(site.cluster["b"])

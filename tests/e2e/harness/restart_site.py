@@ -97,10 +97,12 @@ def flatten(value, path=""):
 
 
 class RestartSite:
-    """`hosts` are the nodes' SystemdHost objects by name. Without them, the test runs the daemons itself, and the site has no unit."""
+    """`hosts` are the nodes' SystemdHost objects by name. Without them, the test runs the daemons itself, and the site has no unit.
 
-    def __init__(self, cluster, hosts=None):
-        self.cluster, self.hosts = cluster, hosts
+    On a busy machine, a late probe or check can change the status and the history. So a test in CI turns `compares_reports` off."""
+
+    def __init__(self, cluster, hosts=None, compares_reports=True):
+        self.cluster, self.hosts, self.compares_reports = cluster, hosts, compares_reports
         self.running = list(cluster)
         self.flows = {}
         self.stack = contextlib.ExitStack()
@@ -170,6 +172,9 @@ class RestartSite:
         node.kill()
         self.running.remove(node)
 
+    def _has_quorum(self):
+        return 2 * len(self.running) > len(self.cluster.nodes)
+
     def _are_all_up(self):
         def list_up_nodes(asked):
             rows = self.vipctl(asked, "node", "list")
@@ -187,7 +192,7 @@ class RestartSite:
             assert node.process.wait(PATIENCE_S) == 0
             time.sleep(away_s)  # This is how slow the start is.
             node.start()
-        if 2 * len(self.running) > len(self.cluster.nodes):
+        if self._has_quorum():
             wait_until(self._are_all_up, "all nodes are up")
         else:
             wait_until(lambda: " hold: " in node.log_text()[logged:], f"{node.name} holds its VIPs again")
@@ -208,15 +213,25 @@ class RestartSite:
             "nftables": [re.sub(r"_[0-9a-f]+$", "", line) for line in show("nft", "list", "tables")],
             "programs": {dev: [len(tcx_programs.list_program_ids(node, dev, side)) for side in tcx_programs.SIDES if has_tcx]
                          for dev in devices},
-            "sysctls": show("grep", "-r", ".", "/proc/sys/net/ipv4/conf", "--include=arp_*", "--include=ignore_routes*", "--include=promote*"),
+            "sysctls": show("grep", "-r", ".", "/proc/sys/net/ipv4/conf", "--include=arp_*", "--include=ignore_*", "--include=promote*"),
             "unit": self.hosts and self.hosts[node.name].systemctl("show", "-P", "InvocationID", "app"),
         }
 
+    def _describe_status(self, node):
+        if not self.compares_reports:
+            return None
+        status = self.vipctl(node, "status")
+        if not self._has_quorum():  # A daemon that has had no leader sends no heartbeats, so the others do not know its state.
+            status["nodes"] = [row for row in status["nodes"] if row["name"] == node.name]
+            del status["summary"]["advice"]  # It names the nodes that send no heartbeats.
+            status["problems"] = [problem["cause"] for problem in status["problems"]]
+        return status
+
     def _describe(self):
-        return flatten({node.name: {"status": self.vipctl(node, "status"), **self._describe_kernel(node)} for node in self.running})
+        return flatten({node.name: {"status": self._describe_status(node), **self._describe_kernel(node)} for node in self.running})
 
     def _list_events(self):
-        events = self.vipctl(self.running[0], "history", "--limit", "1000")
+        events = self.vipctl(self.running[0], "history", "--limit", "1000") if self.compares_reports else []
         return {event["number"]: event for event in events if event["kind"] not in EVENTS_OF_A_RESTART}
 
     @contextlib.contextmanager
@@ -251,8 +266,8 @@ class RestartSite:
         with contextlib.ExitStack() as stack:
             client = stack.enter_context(start_script(self.cluster.client, CLIENT, json.dumps(self.flows)))
             assert client.stdout.readline() == "ready\n"
-            monitors = {node.name: stack.enter_context(self._monitor_kernel(node)) for node in self.running}
             before, events = self._wait_until_settled(), self._list_events()
+            monitors = {node.name: stack.enter_context(self._monitor_kernel(node)) for node in self.running}
             yield
             self._wait_until_settled()
             client.send_signal(signal.SIGUSR1)

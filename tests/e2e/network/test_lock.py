@@ -44,7 +44,7 @@ def test_held_rtnl_lock_causes_no_lease_loss():
 @pytest.mark.release
 @pytest.mark.exclusive
 def test_stateless_vips_outlast_a_busy_kernel():
-    """The exclusive VIP's address expires, and the kernel then also deletes the addresses that were renewed while it waited for the lock."""
+    """The exclusive VIP's address expires, and the kernel then also deletes addresses that were renewed while it waited for the lock."""
     with Cluster(3, profile=None) as cluster:
         cluster.start().wait_formed()
         stateless, exclusive = [cluster.vip4(0), cluster.vip4(1), cluster.vip6(0)], cluster.vip4(2)
