@@ -297,6 +297,9 @@ static void schedule_for_port(struct port_watch *watch, const struct port_entry 
 
     if (entry->is_learnt && tracked_port_is_on_trial(tracked) && port_moves_get_origin(vip) != SLOT_NONE) {
         watch->trial_index = watch->trial_index != 0 ? MIN(watch->trial_index, vip->moved) : vip->moved;
+        if (tracked->at_node.asked_ms < tracked->tenure.ready_ms) {
+            port_probes_expire(watch->probes); /* With many VIPs, this probe stands for most of them. */
+        }
         hurry(watch, URGENT_INTERVAL_MS);
     }
     if (tracked_port_is_open(tracked, entry->is_learnt)) {

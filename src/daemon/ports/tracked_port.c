@@ -518,6 +518,7 @@ bool tracked_port_is_on_trial(const struct tracked_port *port)
     }
     bool awaits_probe =
         (port->facts & PORT_FACT_PROBE_AT_VIP) != 0 && get_test(&tenure->at_vip) == PORT_UNTESTED;
+    awaits_probe |= (port->facts & PORT_FACT_PROBE_AT_NODE) != 0 && port->at_node.asked_ms < tenure->ready_ms;
     return now_ms < tenure->ready_ms + (awaits_probe ? PORT_SETTLE_MS : FIRST_SIGN_MS) ||
            (tenure->doubt_ms != 0 && tenure->settled_ms == 0);
 }
