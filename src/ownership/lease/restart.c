@@ -79,7 +79,8 @@ static bool is_needed_for_quorum(const struct core *core, int node, time_ns now)
     return in_set(core->table->voters, node) && n_others < majority_of(core->table->voters);
 }
 
-/* Returns the nodes that serve clients, and whose usual lease would end in a restart of `restarting`. */
+/* Returns the nodes whose usual lease would end in a restart of `restarting`. A node that serves no client
+ * is not worth a log entry, and needs no lease for its own restart. */
 static uint64_t find_endangered_nodes(const struct core *core, int restarting, time_ns now)
 {
     bool ends_quorum = is_needed_for_quorum(core, restarting, now);
@@ -92,7 +93,8 @@ static uint64_t find_endangered_nodes(const struct core *core, int restarting, t
         /* A promise that a node has requested stays a little below the ceiling. */
         bool is_short = core_get_promise_ms(core, node) + core->table->timing.interval_ms <=
                         timing_get_restart_ms(core->table);
-        if (is_affected && is_short && serves_clients(core, node)) {
+        bool needs_no_entry = node != restarting && restart_fits_ceiling(core);
+        if (is_affected && is_short && (needs_no_entry || serves_clients(core, node))) {
             nodes |= UINT64_C(1) << node;
         }
     }

@@ -162,12 +162,10 @@ static void test_node_that_only_forwards_for_a_vip_waits_for_the_longer_lease(vo
     assert_false(core_restart_has_longer_lease(bed->core, bed->now));
 }
 
-/* Gives node b a VIP and this node a lease, with automatic timing. Node c has been silent for a second. */
-static void serve_beside_dead_node(struct bed *bed)
+/* Gives this node a lease, with automatic timing. Node c has been silent for a second. */
+static void run_beside_dead_node(struct bed *bed)
 {
     bed->table->settings.range = timing_range_default();
-    bed_move(bed, bed_vip(bed, 0), NODE_B);
-    bed_applied(bed);
     bed_at(bed, 4000);
     bed_heard(bed, NODE_B);
     bed_acked(bed, NODE_B);
@@ -178,7 +176,7 @@ static void test_voter_that_is_needed_for_the_quorum_leaves_the_longest_promise_
 {
     struct bed *bed = *state;
 
-    serve_beside_dead_node(bed);
+    run_beside_dead_node(bed);
     bed_at(bed, 4010);
     core_announce_restart(bed->core, bed->now);
     assert_false(core_restart_has_longer_lease(bed->core, bed->now));
@@ -192,7 +190,7 @@ static void test_voter_that_is_not_needed_for_the_quorum_waits_for_nobody(void *
 {
     struct bed *bed = *state;
 
-    serve_beside_dead_node(bed);
+    run_beside_dead_node(bed);
     bed_heard(bed, NODE_C);
     bed_at(bed, 4010);
     core_announce_restart(bed->core, bed->now);
