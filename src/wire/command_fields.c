@@ -194,6 +194,7 @@ static FIELDS(PORT_UPDATE,
     UINT_UPTO(port_update, facts, PORT_FACTS_ALL),
     UINT_UPTO(port_update, impact, PORT_IMPACT_OUTAGE),
     BOOL(port_update, fails_since_arrival),
+    BOOL(port_update, ends_trial),
     BOOL(port_update, is_forgotten));
 
 static FIELDS(PORTS,

@@ -33,9 +33,9 @@ const struct value *port_updates_encode(const struct port_update *updates, size_
         value_push(arena, rows,
                    value_row(arena,
                              "vip %u, moved %ju, port %u, udp %d?, sign %u?, facts %u?, impact %u?, "
-                             "since_arrival %d?, forgotten %d?",
+                             "since_arrival %d?, ends_trial %d?, forgotten %d?",
                              update->vip, update->moved, update->number, update->is_udp, update->sign,
-                             update->facts, update->impact, update->fails_since_arrival,
+                             update->facts, update->impact, update->fails_since_arrival, update->ends_trial,
                              update->is_forgotten));
     }
     return value_row(arena, "updates %p", rows);
@@ -63,6 +63,7 @@ static bool parse_update(const struct value *row, struct port_update *ret)
                                 .facts = (uint8_t)facts,
                                 .impact = (enum port_impact)impact,
                                 .fails_since_arrival = value_get_bool(row, "since_arrival", false),
+                                .ends_trial = value_get_bool(row, "ends_trial", false),
                                 .is_forgotten = value_get_bool(row, "forgotten", false)};
     return true;
 }

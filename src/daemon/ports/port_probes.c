@@ -186,8 +186,11 @@ static void list_node_ports(struct port_probes *probes, const struct port_list *
     }
 }
 
-static void ask_for_node_ports(struct port_probes *probes, uint64_t now_ms)
+/* Returns whether further probes may be due. */
+static bool ask_for_node_ports(struct port_probes *probes, uint64_t now_ms)
 {
+    unsigned n_asked = 0;
+
     FOR_FIRST(port, probes->node_ports, probes->n_node_ports) {
         if (port->need == PROBE_NEED_NONE || port->at.addr.family == 0) {
             /* An old result would be taken for a new one when the port is needed again. */
@@ -203,13 +206,14 @@ static void ask_for_node_ports(struct port_probes *probes, uint64_t now_ms)
         if (port->is_expired && port->is_expected) {
             interval_ms = INTERVALS_MS[PROBE_NEED_URGENT];
         }
-        if (is_due(&port->request, interval_ms, now_ms)) {
+        if (n_asked < BURST_N && is_due(&port->request, interval_ms, now_ms)) {
             port->is_expired = false;
-            (void)ask_node(probes, find_probers(probes->context, port->user),
-                           (struct port_probe_message){.at = port->at, .is_udp = port->is_udp},
-                           &port->request);
+            n_asked +=
+                ask_node(probes, find_probers(probes->context, port->user),
+                         (struct port_probe_message){.at = port->at, .is_udp = port->is_udp}, &port->request);
         }
     }
+    return n_asked == BURST_N;
 }
 
 static bool ask_for_vip(const struct port_probes *probes, struct port_entry *entry, uint64_t probers)
@@ -257,10 +261,10 @@ bool port_probes_ask(struct port_probes *probes, const struct port_list *list)
     uint64_t now_ms = daemon_now_ms();
 
     list_node_ports(probes, list);
-    ask_for_node_ports(probes, now_ms);
+    bool has_node_probes = ask_for_node_ports(probes, now_ms);
     bool has_urgent_probes = ask_for_vips(probes, &probes->urgent, list, now_ms);
     bool has_routine_probes = ask_for_vips(probes, &probes->routine, list, now_ms);
-    return has_urgent_probes || has_routine_probes;
+    return has_node_probes || has_urgent_probes || has_routine_probes;
 }
 
 void port_probes_expire(struct port_probes *probes)

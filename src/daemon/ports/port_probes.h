@@ -9,7 +9,7 @@
 #include "daemon/ports/port_list.h"
 
 /* A node is probed at this many combinations of own address and port. Further ones have no such probe. */
-constexpr size_t NODE_PORTS_MAX = 64;
+constexpr size_t NODE_PORTS_MAX = 256;
 
 struct port_probes;
 
@@ -20,7 +20,7 @@ void port_probes_free(struct port_probes *probes);
 void port_probes_fill_sample(const struct port_probes *probes, const struct port_entry *entry,
                              struct port_sample *sample);
 
-/* Asks for the probes that are due, as far as the limits allow. Returns whether a VIP still waits for one. */
+/* Asks for the probes that are due, as far as the limits allow. Returns whether any still waits. */
 bool port_probes_ask(struct port_probes *probes, const struct port_list *list);
 
 /* Makes the probes of this node's own addresses due, unless they are recent. */

@@ -2,7 +2,44 @@
 
 #include "daemon/ports/port_survey.h"
 
+#include "base/heap.h"
 #include "daemon/context.h"
+#include "io/net/conntrack.h"
+
+static int compare_addresses(const void *a, const void *b)
+{
+    return addr_compare(a, b);
+}
+
+/* The connections of a container have no socket on this host. */
+static void add_forwarded_connection(void *ud, const struct conntrack_connection *connection)
+{
+    struct port_survey *survey = ud;
+    const struct endpoint *at = &connection->original.destination;
+
+    if (endpoint_equal(at, &connection->reply.source) ||
+        !bsearch(&at->addr, survey->idle_vips, survey->n_idle_vips, sizeof at->addr, compare_addresses) ||
+        !HEAP_GROW(survey->forwarded, survey->n_forwarded)) {
+        return;
+    }
+    survey->forwarded[survey->n_forwarded] = *at;
+    survey->n_forwarded++;
+}
+
+/* Returns 0 or a negative errno. */
+static int list_open_connections(struct port_survey *survey)
+{
+    if (survey->n_idle_vips == 0) {
+        return 0;
+    }
+    qsort(survey->idle_vips, survey->n_idle_vips, sizeof *survey->idle_vips, compare_addresses);
+    if (!conntrack_is_empty()) {
+        /* After a failure, the next hour's search may find them. */
+        (void)!conntrack_for_each_open_connection(add_forwarded_connection, survey);
+    }
+    return connections_list_established(survey->idle_vips, (uint32_t)survey->n_idle_vips,
+                                        &survey->connections);
+}
 
 /* Returns 0 or a negative errno. */
 static int read_host(struct port_survey *survey)
@@ -12,10 +49,7 @@ static int read_host(struct port_survey *survey)
     if (err < 0) {
         return err;
     }
-    if (survey->n_idle_vips > 0) {
-        err = connections_list_established(survey->idle_vips, (uint32_t)survey->n_idle_vips,
-                                           &survey->connections);
-    }
+    err = list_open_connections(survey);
     if (err < 0 || survey->fence == nullptr) {
         return err;
     }
@@ -44,6 +78,7 @@ void port_survey_clear(struct port_survey *survey)
     free(survey->idle_vips);
     free(survey->listeners.items);
     free(survey->ports);
+    free(survey->forwarded);
     free(survey->connections.items);
     *survey = (struct port_survey){0};
 }

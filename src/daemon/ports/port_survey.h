@@ -34,6 +34,8 @@ struct port_survey
     struct fence_port *ports;
     size_t n_ports;
     struct connection_list connections;
+    struct endpoint *forwarded; /* the ports of idle VIPs at which a connection is forwarded */
+    size_t n_forwarded;
 };
 
 /* Makes the survey to which `data` points. This is the work of a job. */

@@ -119,7 +119,15 @@ static struct addr find_node_address(const struct context *context, int slot)
         return (struct addr){0};
     }
     const struct addr own = probe_source_choose(context, link, context_vip_addr(context, slot));
-    return addr_is_link_local(&own) ? (struct addr){0} : own;
+    if (!addr_is_link_local(&own)) {
+        return own;
+    }
+    FOR_FIRST(prefix, link->prefixes, link->n_prefixes) {
+        if (prefix->addr.family == own.family && !addr_is_link_local(&prefix->addr)) {
+            return prefix->addr;
+        }
+    }
+    return (struct addr){0};
 }
 
 static struct vip_sample sample_vip(struct judgement *judgement, int slot)
@@ -262,6 +270,7 @@ static void report_port(struct judgement *judgement, struct port_entry *entry)
                                        .facts = collect_facts(judgement->watch, tracked),
                                        .impact = entry->impact,
                                        .fails_since_arrival = tracked->tenure.fails_since_arrival,
+                                       .ends_trial = tracked_port_has_outlasted_trial(tracked),
                                        .is_forgotten = now_ms >= entry->used_ms + UNUSED_MS ||
                                                        now_ms >= entry->worked_ms + HOUR_MS};
     if (!readiness_update_is_news(table, judgement->self, &update)) {
@@ -328,15 +337,22 @@ static void judge_vip(struct judgement *judgement, struct port_entry **entries, 
     }
 }
 
+static void note_open_connection(struct port_watch *watch, const struct endpoint *at)
+{
+    struct port_entry *entry = port_list_find(&watch->list, watch->context->table, at, false);
+
+    if (entry != nullptr) {
+        entry->used_ms = watch->survey.began_ms;
+    }
+}
+
 static void note_open_connections(struct port_watch *watch)
 {
     FOR_FIRST(connection, watch->survey.connections.items, watch->survey.connections.n_items) {
-        struct port_entry *entry =
-            port_list_find(&watch->list, watch->context->table, &connection->local, false);
-
-        if (entry != nullptr) {
-            entry->used_ms = watch->survey.began_ms;
-        }
+        note_open_connection(watch, &connection->local);
+    }
+    FOR_FIRST(at, watch->survey.forwarded, watch->survey.n_forwarded) {
+        note_open_connection(watch, at);
     }
 }
 

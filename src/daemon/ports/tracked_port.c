@@ -14,6 +14,7 @@ constexpr uint64_t FAILURE_REPORT_MS = 2000; /* The leader acts on a failure wit
 constexpr uint64_t START_MAX_MS = 60000;     /* Hooks and units get this long to start a server. */
 constexpr uint64_t RECENT_CLIENT_MS = 30000; /* Such clients are expected to follow the VIP. */
 constexpr uint8_t OVERRULINGS_MAX = 2;       /* One may be a server that has just restarted. */
+constexpr uint64_t KEEPALIVES_MAX = 5; /* An idle VPN peer sends so many datagrams between two replies. */
 constexpr uint32_t FIRST_MEMORY_MS = 600000;
 static const struct backoff MEMORY = {.first_ms = FIRST_MEMORY_MS, .max_delay_ms = FIRST_MEMORY_MS << 7};
 
@@ -203,6 +204,9 @@ static bool has_lost_clients(const struct tracked_port *port, uint64_t now_ms)
     if (port->is_udp || !tenure->has_seen_move || get_proof_ms(tenure) != 0 || port->answered_ms == 0) {
         return false;
     }
+    if (!is_failure(port->sign) && now_ms >= tenure->waiting_ms + ARRIVAL_MS) {
+        return false; /* A stray client has tried once, and left. */
+    }
     return are_clients_waiting(port, now_ms) && port->answered_ms + RECENT_CLIENT_MS >= tenure->began_ms &&
            tenure->waiting_ms <= tenure->ready_ms + RECENT_CLIENT_MS;
 }
@@ -331,14 +335,23 @@ static void update_impact(struct tracked_port *port, const struct port_sample *s
         sample->counts == nullptr || ((has_attempt || tenure->are_clients_trying) && is_recent);
 }
 
-/* There are too few probes for many VIPs, so a firewall's silence at one stands for the others. */
+/* There are too few probes for many VIPs. So a firewall that stops the probe of one stands for the others,
+ * if their clients wait or they have just arrived. */
 static bool can_borrow_probe(const struct tracked_port *port, const struct port_sample *sample)
 {
+    const struct port_tenure *tenure = &port->tenure;
     const struct probe_record *other = &sample->at_other_vip;
 
-    return are_clients_waiting(port, sample->now_ms) && other->result == PROBE_SILENT &&
-           other->asked_ms >= port->tenure.waiting_ms && other->asked_ms > port->tenure.at_vip.asked_ms &&
-           get_valid_test(&port->tenure, &port->tenure.at_vip) != PORT_TEST_PASSED;
+    if ((other->result != PROBE_SILENT && other->result != PROBE_REJECTED) ||
+        other->asked_ms <= tenure->at_vip.asked_ms ||
+        get_valid_test(tenure, &tenure->at_vip) == PORT_TEST_PASSED) {
+        return false;
+    }
+    if (are_clients_waiting(port, sample->now_ms)) {
+        return other->asked_ms >= tenure->waiting_ms;
+    }
+    return tenure->has_seen_move && get_proof_ms(tenure) == 0 && other->asked_ms >= tenure->ready_ms &&
+           sample->now_ms < tenure->ready_ms + ARRIVAL_MS;
 }
 
 static bool are_units_starting(const struct tracked_port *port, const struct port_sample *sample)
@@ -352,7 +365,7 @@ static bool is_silent(const struct tracked_port *port)
 {
     const struct port_tenure *tenure = &port->tenure;
 
-    return !port->has_probe && tenure->waiting_ms != 0 &&
+    return !port->has_probe && tenure->counts.n_unanswered > KEEPALIVES_MAX &&
            tenure->attempted_ms >= tenure->waiting_ms + PORT_SETTLE_MS;
 }
 
@@ -496,7 +509,8 @@ bool tracked_port_is_open(const struct tracked_port *port, bool is_learnt)
 
 bool tracked_port_begins_to_fail(const struct tracked_port *port)
 {
-    return port->tenure.pending_state == PORT_FAILS && !is_failure(port->sign);
+    return port->tenure.pending_state == PORT_FAILS && !is_failure(port->sign) &&
+           port->sampled_ms < port->tenure.pending_ms + ARRIVAL_MS;
 }
 
 bool tracked_port_is_on_trial(const struct tracked_port *port)
@@ -520,7 +534,15 @@ bool tracked_port_is_on_trial(const struct tracked_port *port)
         (port->facts & PORT_FACT_PROBE_AT_VIP) != 0 && get_test(&tenure->at_vip) == PORT_UNTESTED;
     awaits_probe |= (port->facts & PORT_FACT_PROBE_AT_NODE) != 0 && port->at_node.asked_ms < tenure->ready_ms;
     return now_ms < tenure->ready_ms + (awaits_probe ? PORT_SETTLE_MS : FIRST_SIGN_MS) ||
-           (tenure->doubt_ms != 0 && tenure->settled_ms == 0);
+           ((tenure->doubt_ms != 0 || tenure->pending_state == PORT_FAILS) && tenure->settled_ms == 0);
+}
+
+bool tracked_port_has_outlasted_trial(const struct tracked_port *port)
+{
+    const struct port_tenure *tenure = &port->tenure;
+
+    return tenure->fails_since_arrival && tenure->settled_ms != 0 &&
+           port->sampled_ms >= tenure->settled_ms + ARRIVAL_MS;
 }
 
 bool tracked_port_serves_clients(const struct tracked_port *port)

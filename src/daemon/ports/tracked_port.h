@@ -141,6 +141,9 @@ bool tracked_port_begins_to_fail(const struct tracked_port *port);
 /* Returns whether a planned move to this node must still wait for the verdict. */
 bool tracked_port_is_on_trial(const struct tracked_port *port);
 
+/* Returns whether the port has failed since the VIP's arrival for so long that the move is to stand. */
+bool tracked_port_has_outlasted_trial(const struct tracked_port *port);
+
 /* Returns whether the port does not seem to fail, and has answered a client lately. */
 bool tracked_port_serves_clients(const struct tracked_port *port);
 

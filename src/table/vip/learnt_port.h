@@ -87,6 +87,7 @@ struct port_update
     /* The rest counts only from the owner, and the first two only with a sign of failure. */
     enum port_impact impact;
     bool fails_since_arrival;
+    bool ends_trial;   /* The planner has had its time to undo the VIP's move, and has not done so. */
     bool is_forgotten; /* The port is removed. */
 };
 

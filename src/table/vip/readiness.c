@@ -245,6 +245,9 @@ bool readiness_update_is_news(const struct table *table, int node, const struct 
     if (port == nullptr) {
         return is_owner && may_add_port(table, update);
     }
+    if (is_owner && update->ends_trial && table->vips[update->vip].origin_node != 0) {
+        return true;
+    }
     const struct learnt_port merged = merge_update(*port, node, is_owner, update);
     return learnt_port_get_sign(port, node) != update->sign || merged.facts != port->facts ||
            merged.impact != port->impact || merged.fails_since_arrival != port->fails_since_arrival;
@@ -267,7 +270,11 @@ static void store_update(struct table *table, int node, const struct port_update
         ports->n++;
         *port = (struct learnt_port){.vip = update->vip, .number = update->number, .is_udp = update->is_udp};
     }
-    *port = merge_update(*port, node, table->vips[update->vip].owner == node, update);
+    struct vip *vip = &table->vips[update->vip];
+    *port = merge_update(*port, node, vip->owner == node, update);
+    if (vip->owner == node && update->ends_trial) {
+        vip->origin_node = 0;
+    }
 }
 
 void readiness_apply_updates(const struct apply *apply)

@@ -66,6 +66,7 @@ static const struct story STORIES[] = {
     {"units take their time",            0, AT_VIP,   "sU", "-------v",   ".",         ".c",   "???????w"},
     {"a failure is remembered",          0, AT_VIP,   "sHHHHHs", "v",     "V",         ".c",   "????FFffffffff"},
     {"until the server restarts",        0, EVERYWHERE, "sHHHHHs", "********-*", "V",  ".c",   "wwwwFFfffww"},
+    {"a stray client tries once",        0, 0,        "sH", "*",          "X",         "cc...........c", "??????????????????"},
     {"clients get nothing after a move", 0, 0,        "sH", "*",          "X",         "c",    "????FF"},
 };
 /* clang-format on */

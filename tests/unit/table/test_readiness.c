@@ -1,5 +1,6 @@
 /* The learnt ports in the table (table/vip/readiness.h). */
 
+#include "table/vip/port_moves.h"
 #include "table/vip/readiness.h"
 #include "table_bed.h"
 
@@ -56,6 +57,18 @@ static void only_the_owner_adds_and_removes_ports(void **state)
     assert_false(report(NODE_B, forget));
     assert_true(report(NODE_A, forget));
     assert_int_equal(table.learnt_ports.n, 0);
+}
+
+static void only_the_owner_ends_the_time_in_which_a_move_can_be_undone(void **state)
+{
+    const struct port_update end = {.number = 80, .ends_trial = true};
+
+    assert_true(learn(0, 80, false));
+    assert_int_equal(move_vip(0, NODE_B, REASON_MANUAL), OUTCOME_DONE);
+    assert_false(report(NODE_A, end));
+    assert_int_equal(port_moves_get_origin(&table.vips[0]), NODE_A);
+    assert_true(report(NODE_B, end));
+    assert_int_equal(port_moves_get_origin(&table.vips[0]), SLOT_NONE);
 }
 
 static void ports_are_ordered_and_limited(void **state)
@@ -146,6 +159,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(only_the_owner_adds_and_removes_ports, start_with_vips),
+        cmocka_unit_test_setup(only_the_owner_ends_the_time_in_which_a_move_can_be_undone, start_with_vips),
         cmocka_unit_test_setup(ports_are_ordered_and_limited, start_with_vips),
         cmocka_unit_test_setup(each_node_has_its_own_sign, start_with_vips),
         cmocka_unit_test_setup(a_move_keeps_the_failure_and_resets_its_impact, start_with_vips),
