@@ -258,8 +258,8 @@ static const char *explain_unimportable_file(const struct import_source *source)
     }
     if (strstr(source->bytes, "metallb.io/") != NULL) {
         return "MetalLB's configuration cannot be imported: MetalLB assigns addresses to Kubernetes Services "
-               "dynamically, but vipd holds only the addresses in its configuration. Keep MetalLB running, "
-               "and give vipd different addresses";
+               "dynamically, and a document lists fixed addresses. vipd's Helm chart replaces MetalLB: see "
+               "docs/recipes/kubernetes-services.md";
     }
     return reason;
 }

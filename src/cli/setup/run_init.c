@@ -115,7 +115,7 @@ static void print_init_result(struct cli *cli, const struct host *host, const st
             "additional host, and paste this secret token:\n\n"
             "    %s\n\n"
             "A cluster of three nodes survives the failure of any one. The third host may only vote\n"
-            "(--witness). Two nodes need an arbiter instead: see docs/start/two-machines.md.\n"
+            "(--witness). With two nodes, exclusive VIPs need an arbiter: see docs/start/two-machines.md.\n"
             "The nodes must be able to reach each other on this port, over both TCP and UDP.\n",
             TIME(get_int(invitation, "until_ms")), token);
     } else {
