@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 
 #include "api/review/rules.h"
+#include "api/service/service_plan.h"
 #include "api/service/service_rows.h"
 #include "api/vip/clients.h"
 #include "table/service/service_ports.h"
@@ -146,6 +147,26 @@ static bool review_ports_of_service(struct review *review, const struct table *r
                          describe_ports_of_service(review, before), clients);
 }
 
+/* The leader does not know the clients' addresses, and they may be the strangers that are to be shut out. */
+static bool review_allow_of_service(struct review *review, const struct service *before,
+                                    const struct service *after, const char *clients)
+{
+    struct objection objection = make_objection(review, "services", after->name, "allow");
+    const char *networks = nullptr;
+
+    if (!api_service_narrows_allow(before, after)) {
+        return true;
+    }
+    FOR_FIRST(network, after->allow, after->n_allow) {
+        networks = append_item(review, networks, api_format(review->call, "%s", PREFIX_TEXT(network)));
+    }
+    objection.level = OBJECTION_WARNS;
+    return review_object(review, &objection,
+                         "service %s has clients (%s), and shuts out all that are not in %s; only vipctl "
+                         "apply --undo takes that back by itself if it cuts most of them off",
+                         before->name, clients, networks);
+}
+
 static bool has_common_backend(const struct service *before, const struct service *after)
 {
     FOR_FIRST(old, before->backends, before->n_backends) {
@@ -173,7 +194,8 @@ static bool review_service(struct review *review, const struct table *result, in
     if (clients == nullptr) {
         return true;
     }
-    if (!review_ports_of_service(review, result, slot, clients)) {
+    if (!review_ports_of_service(review, result, slot, clients) ||
+        !review_allow_of_service(review, before, after, clients)) {
         return false;
     }
     if (has_common_backend(before, after)) {

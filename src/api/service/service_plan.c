@@ -313,6 +313,29 @@ static enum kept classify_how_many_vips_and_ports_remain(const struct service *b
     return MAX(vips, ports);
 }
 
+static bool allows_network(const struct service *service, const struct prefix *network)
+{
+    FOR_FIRST(allowed, service->allow, service->n_allow) {
+        if (allowed->len <= network->len && prefix_contains(allowed, &network->addr)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool api_service_narrows_allow(const struct service *before, const struct service *after)
+{
+    if (after->n_allow == 0) {
+        return false;
+    }
+    FOR_FIRST(network, before->allow, before->n_allow) {
+        if (!allows_network(after, network)) {
+            return true;
+        }
+    }
+    return before->n_allow == 0;
+}
+
 /* Returns the service in `slot`, unless it is another one than that of the creation index. The index alone
  * is not enough, because the services of one document share it. */
 static const struct service *find_same_service(const struct table *table, int slot, uint64_t created)
@@ -362,6 +385,13 @@ static void add_changed_service_row(const struct api_call *call, struct value *r
         return;
     case KEPT_ALL:
         break;
+    }
+    if (api_service_narrows_allow(before, after)) {
+        add_service_effect_row(call, rows, slot, n_open, percent,
+                               value_format(call->arena,
+                                            "up to %s would end: those of clients that are no longer allowed",
+                                            format_connection_count(call, n_open)));
+        return;
     }
 
     uint64_t n_ended = 0;

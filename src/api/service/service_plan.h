@@ -5,7 +5,7 @@
  * Predicts what happens to the connections of services when VIPs move, nodes fail or the configuration
  * changes.
  *
- * Both functions return an array with a row for each affected service: {name, connections, ended,
+ * The predictions return an array with a row for each affected service: {name, connections, ended,
  * moved_percent, text}. `moved_percent` is the share of new connections that would go to another backend.
  */
 
@@ -19,5 +19,8 @@ struct value *api_predict_move_effects_on_services(const struct api_call *call, 
 
 /* Returns the effects on services if the table `after` replaced the current table. */
 struct value *api_predict_change_effects_on_services(const struct api_call *call, const struct table *after);
+
+/* Returns whether `after` may shut out clients that `before` allows. */
+bool api_service_narrows_allow(const struct service *before, const struct service *after);
 
 #endif

@@ -750,6 +750,47 @@ static void test_a_change_that_cuts_clients_off_needs_force(void **state)
     close_bench(bench);
 }
 
+static const struct api_service_report *get_service_report(const void *report, int node, int service)
+{
+    return report;
+}
+
+static void test_a_narrower_allow_of_a_busy_service_gets_a_warning(void **state)
+{
+    static const struct
+    {
+        const char *before;
+        const char *after;
+        bool is_busy;
+        bool warns;
+    } CASES[] = {
+        {"all", "[10.78.0.0/24]", true, true},
+        {"[10.77.0.0/24]", "[10.78.0.0/24]", true, true},
+        {"[10.77.0.0/16]", "[10.77.0.0/24]", true, true},
+        {"[10.77.0.0/24, 10.78.0.0/24]", "[10.77.0.0/24]", true, true},
+        {"[10.77.0.0/24]", "[10.77.0.0/24, 10.78.0.0/24]", true, false},
+        {"[10.77.0.0/24]", "[10.0.0.0/8]", true, false},
+        {"[10.77.0.0/24]", "all", true, false},
+        {"all", "[10.78.0.0/24]", false, false},
+    };
+    struct api_service_report report = {};
+    const struct api_services services = {.ud = &report, .of = get_service_report};
+    struct bench *bench = open_bench();
+
+    require(bench, "apply", 0, "{vips: {app: {" AT "}}}");
+    require(bench, "service.add", 0,
+            "{name: s, set: {vips: [app], ports: [\"80\"], to: [10.0.0.21], allow: [10.9.0.0/24]}}");
+    cluster_pass(bench->cluster, 1000);
+    bench->cluster->daemon.services = &services;
+    FOR_ALL(each, CASES) {
+        report.is_busy = each->is_busy;
+        require(bench, "service.set", 0, FORMAT_TEMP("{name: s, set: {allow: %s}}", each->before));
+        require(bench, "service.set", 0, FORMAT_TEMP("{name: s, set: {allow: %s}}", each->after));
+        assert_int_equal(strstr(reply_warnings, "apply --undo") != nullptr, each->warns);
+    }
+    close_bench(bench);
+}
+
 static void report_check(struct bench *bench, bool passes)
 {
     const struct table *table = bench->cluster->table;
@@ -1212,6 +1253,7 @@ int main(void)
         cmocka_unit_test(test_a_misspelt_check_is_refused_only_where_it_stops_a_service),
         cmocka_unit_test(test_closing_a_listed_port_gets_a_warning),
         cmocka_unit_test(test_a_change_that_cuts_clients_off_needs_force),
+        cmocka_unit_test(test_a_narrower_allow_of_a_busy_service_gets_a_warning),
         cmocka_unit_test(test_answered_clients_refute_only_a_check_that_has_never_passed),
         cmocka_unit_test(test_the_end_of_early_moves_gets_a_warning),
         cmocka_unit_test(test_a_new_target_of_a_releasing_check_gets_a_warning),
