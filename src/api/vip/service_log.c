@@ -7,6 +7,7 @@
 #include "api/request/link_holder.h"
 #include "api/service/service_report.h"
 #include "api/vip/served.h"
+#include "table/history.h"
 #include "table/vip/serving.h"
 
 #define WATCHED_NAME ""         /* An encoded log has `watched` under this name, which no VIP can have. */
@@ -23,6 +24,9 @@
 /* Nodes notice the loss and the return of a quorum, and the verdict of a check, within this time of each
  * other. */
 #define WATCH_MARGIN_MS 5000
+/* The owner's verdict on a backend is in the table within this time of the check's last run. */
+constexpr int64_t BACKEND_VERDICT_DELAY_MS = 2500;
+constexpr uint64_t RECENT_HISTORY_ENTRIES = 256;
 
 struct observation
 {
@@ -135,6 +139,55 @@ static struct observation judge_vip(const struct api_call *call, const struct se
     return seen;
 }
 
+/* Returns when a change last gave the service a new backend, or 0 if the recent history lacks that. */
+static int64_t find_new_backend_ms(const struct table *table, const struct service *service)
+{
+    uint64_t index = 0;
+
+    FOR_FIRST(backend, service->backends, service->n_backends) {
+        index = MAX(index, backend->added);
+    }
+    FOR_ENTRIES_BEFORE(entry, table, table->n_history, RECENT_HISTORY_ENTRIES) {
+        if (entry->index == index && index != service->created) {
+            return entry->at_ms;
+        }
+    }
+    return 0;
+}
+
+/* A new backend that fails with its first verdict has never worked, so the fault is as old as the change. */
+static int64_t find_age_of_backends_fault_ms(const struct api_call *call, const struct condition *fault)
+{
+    const struct service *service = &call->table->services[table_service_by_name(call->table, fault->detail)];
+    const struct check_spec *check = &service->check;
+    int64_t first_verdict_ms = (int64_t)check->fall * check->every_ms + BACKEND_VERDICT_DELAY_MS;
+    int64_t age_ms = call->view->wall_ms - find_new_backend_ms(call->table, service);
+
+    if (age_ms >= 0 && age_ms <= first_verdict_ms) {
+        return age_ms;
+    }
+    return serving_get_lag_of_condition(call->table, fault).failure_ms;
+}
+
+/* Returns when the VIP's service has resumed. New backends cannot have served before they were added. */
+static int64_t find_fault_end_ms(const struct api_call *call, int slot, const struct vip_log *entry)
+{
+    const struct table *table = call->table;
+    int64_t end_ms = call->view->wall_ms - entry->recovery_lag_ms;
+
+    if (entry->fault != CONDITION_BACKENDS_FAIL) {
+        return end_ms;
+    }
+    FOR_FIRST(service, table->services, table->services_end) {
+        FOR_FIRST(member, service->vips, service->n_vips) {
+            if (*member == slot) {
+                end_ms = MAX(end_ms, find_new_backend_ms(table, service));
+            }
+        }
+    }
+    return MIN(end_ms, call->view->wall_ms);
+}
+
 /* Returns how long ago the evidence ended that a faulty VIP works on its holder. */
 static int64_t find_fault_age_ms(const struct api_call *call, int slot, const struct condition *fault)
 {
@@ -142,6 +195,9 @@ static int64_t find_fault_age_ms(const struct api_call *call, int slot, const st
 
     if (fault->kind == CONDITION_VIP_UNREACHABLE) {
         return core_estimate_unreachable_ms(call->core, slot, call->now);
+    }
+    if (fault->kind == CONDITION_BACKENDS_FAIL) {
+        return find_age_of_backends_fault_ms(call, fault);
     }
     if (fault->kind != CONDITION_BACKENDS_SILENT) {
         return serving_get_lag_of_condition(table, fault).failure_ms;
@@ -182,7 +238,8 @@ static void log_change(const struct api_call *call, int slot, const struct obser
 
     if (seen->state == LOGGED_SERVED) {
         bool has_stayed = entry->holder == api_get_holder(call->view, slot);
-        const struct period service = {now_ms - (has_stayed ? entry->recovery_lag_ms : 0), now_ms + 1};
+        const struct period service = {has_stayed ? find_fault_end_ms(call, slot, entry) : now_ms,
+                                       now_ms + 1};
 
         periods_remove(&uptime->faulty, service);
         periods_add(&uptime->served, service);

@@ -10,6 +10,7 @@
 
 #include "api_cluster.h"
 #include "table/history.h"
+#include "table/object_command.h"
 #include "table/outage_members.h"
 
 #define FAILOVER_MS 3000
@@ -213,6 +214,61 @@ static void test_each_vip_has_its_own_outage(void **state)
     assert_outage_of_vip(cluster->table, "spared", 0);
 }
 
+/* Gives the VIP a service with one backend, or replaces that backend. */
+static void set_backend(struct cluster *cluster, uint16_t port, unsigned then_ms)
+{
+    const struct service *present = &cluster->table->services[0];
+    struct command command = {.at_ms = cluster_view(cluster).wall_ms};
+    union object_spec spec = {};
+    struct service *service = &spec.service;
+
+    object_get_type(OBJECT_SERVICE)->init(&spec);
+    TEXT_COPY(service->name, "shop");
+    service->n_vips = service->n_ports = service->n_backends = 1;
+    service->ports[0] = (struct port_range){80, 80};
+    service->backends[0] = (struct backend){.at.port = port, .weight = BACKEND_WEIGHT_DEFAULT};
+    assert_int_equal(addr_parse("10.0.0.21", &service->backends[0].at.addr), 0);
+    const struct object_change change = {
+        .kind = OBJECT_SERVICE, .name = present->name, .changed = present->changed, .spec = &spec};
+    object_command_write(&command, cluster->table, &change, nullptr);
+    cluster_entry(cluster, &command);
+    cluster_pass(cluster, then_ms);
+}
+
+static void fail_backend(struct cluster *cluster, unsigned then_ms)
+{
+    const uint64_t changed = cluster->table->services[0].changed;
+
+    cluster_entry(
+        cluster,
+        &(struct command){
+            .type = COMMAND_ALARM,
+            .at_ms = cluster_view(cluster).wall_ms,
+            .alarm = {.name = "shop", .is_service = true, .changed = changed, .failed_backends = 1}});
+    cluster_pass(cluster, then_ms);
+}
+
+static void test_wrong_backends_are_an_outage_from_change_to_change(void **state)
+{
+    set_backend(*state, 80, 10000);
+    set_backend(*state, 81, 4000);
+    fail_backend(*state, 1000);
+    set_backend(*state, 80, 0);
+    assert_recorded_ms(*state, 5000);
+}
+
+static void test_a_later_failure_is_not_dated_from_the_change(void **state)
+{
+    struct cluster *cluster = *state;
+    const struct check_spec *check = &cluster->table->services[0].check;
+
+    set_backend(cluster, 80, 10000);
+    set_backend(cluster, 81, 20000);
+    fail_backend(cluster, 5000);
+    set_backend(cluster, 80, 0);
+    assert_recorded_ms(cluster, 5000 + check->fall * check->every_ms - check->every_ms / 2);
+}
+
 static void test_a_step_of_the_clock_repeats_no_outage(void **state)
 {
     struct cluster *cluster = *state;
@@ -248,6 +304,10 @@ int main(void)
                                         open_cluster, close_cluster),
         cmocka_unit_test_setup_teardown(test_a_step_of_the_clock_is_no_outage, open_cluster, close_cluster),
         cmocka_unit_test_setup_teardown(test_a_vip_has_no_outage_before_it_was_added, open_cluster,
+                                        close_cluster),
+        cmocka_unit_test_setup_teardown(test_wrong_backends_are_an_outage_from_change_to_change, open_cluster,
+                                        close_cluster),
+        cmocka_unit_test_setup_teardown(test_a_later_failure_is_not_dated_from_the_change, open_cluster,
                                         close_cluster),
         cmocka_unit_test_setup_teardown(test_each_vip_has_its_own_outage, open_cluster, close_cluster),
         cmocka_unit_test_setup_teardown(test_a_step_of_the_clock_repeats_no_outage, open_cluster,
