@@ -80,7 +80,7 @@ const struct event_kind EVENT_KINDS[] = {
     [HISTORY_APPLY] = {.message = "document $ was applied", .flags = EVENT_NOTIFIED},
     /** A document that was applied with `--undo` has harmed a VIP or a service, so the cluster rolls it back. */
     [HISTORY_UNDO] = {
-        .message = "the last document is being undone, because $ is no longer served",
+        .message = "the last document is being undone, because $ has not proved to work with it",
         .flags = EVENT_NOTIFIED,
         .severity = SEVERITY_WARNING,
     },

@@ -78,6 +78,8 @@ def test_wrong_changes_cost_little_and_page_nobody(say):
             assert "8080/tcp" in a.vipctl("diff", "--prune", "-f", path, code=UNSAFE)["unsafe"]
             a.vipctl("apply", "--prune", "-f", path, "--undo", code=UNSAFE)
             a.vipctl("service", "set", "shop", "--port", "88", code=UNSAFE)
+            assert "apply --undo" in " ".join(a.vipctl("service", "set", "shop", "--allow", "10.78.0.0/24", "--dry-run")["warnings"])
+            assert "vipctl service show" in a.vipctl_raw("vip", "show", "pool").stdout
             a.vipctl("vip", "set", "web", "--ports", "8080-8089", "--wait")
 
             for right, wrong in [("'a:8080', 'b:8080'", "'a:8090', 'b:8090'"), (":8081/primary", ":8091/primary")]:
@@ -92,4 +94,7 @@ def test_wrong_changes_cost_little_and_page_nobody(say):
         gaps = {target: max(later - earlier for earlier, later in itertools.pairwise([*times, ended])) for target, times in answers.items()}
         say(f"the longest gaps: {gaps}")
         assert max(gaps.values()) < 10 and list_messages("http") == []
-        assert {row["subject"] for row in a.rows("history") if row["kind"] == "outage"} <= {"pool"}
+        outages = [row for row in a.rows("history") if row["kind"] == "outage"]
+        say(f"the outages: {outages}")
+        for outage in outages:  # The undo may come before the backends' first verdict, which leaves no outage.
+            assert outage["subject"] == "pool" and outage["took_ms"] / 1000 == pytest.approx(gaps[TARGETS[-1]], abs=1.5)
