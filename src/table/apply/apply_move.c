@@ -21,8 +21,11 @@ static bool is_void(const struct table *table, const struct move *move)
 }
 
 /* table_may_own() does not know of these faults. */
-static bool is_known_only_to_planner(enum condition_kind cause)
+static bool is_known_only_to_planner(const struct table *table, enum condition_kind cause)
 {
+    if (cause == CONDITION_CLIENTS_UNANSWERED) {
+        return table->format >= READINESS_FORMAT;
+    }
     return early_move_has_cause(cause) || cause == CONDITION_LINK_FLAPPING || cause == CONDITION_GATEWAY_LOST;
 }
 
@@ -41,7 +44,7 @@ static void follow_pin(const struct apply *apply, struct vip *vip, const struct 
         return; /* A failed move is undone. provider_apply_report() ends the pin, unless the move is to be repeated. */
     } else if (pinned != SLOT_NONE && pinned != move->to && !table_may_own(apply->table, pinned, vip)) {
         pinned = SLOT_NONE;
-    } else if (pinned == vip->owner && is_known_only_to_planner(move->cause.kind)) {
+    } else if (pinned == vip->owner && is_known_only_to_planner(apply->table, move->cause.kind)) {
         pinned = SLOT_NONE;
     }
     if (pinned != vip->settings.pinned) {
