@@ -183,15 +183,16 @@ static void store_unit_request(struct server *server, const struct unit_item *it
         forbid_continuation(unit);
     }
     unit->must_kill = unit->order == UNIT_ORDER_STOP && item->must_kill != 0;
-    unit->must_not_start = unit->order == UNIT_ORDER_RUN && item->must_not_start != 0;
     switch (unit->order) {
     case UNIT_ORDER_KEEP:
         break;
     case UNIT_ORDER_RUN:
+        unit->must_not_start = item->must_not_start != 0;
         unit->lease_end_ns = lease_end_ns;
         unit->deadline_ns = item->has_deadline != 0 ? lease_end_ns : NO_DEADLINE;
         break;
     case UNIT_ORDER_STOP:
+        unit->must_not_start = false;
         unit->lease_end_ns = 0;
         if (item->has_deadline != 0) {
             unit->deadline_ns = lease_end_ns;
@@ -213,6 +214,7 @@ static void lift_deadlines_of_unlisted_units(struct server *server)
     FOR_FIRST(unit, server->units, server->n_units) {
         if (!unit->is_listed) {
             unit->deadline_ns = NO_DEADLINE;
+            unit->must_not_start = false;
             forbid_continuation(unit);
         }
     }
@@ -525,9 +527,13 @@ static int reconcile_unit(struct server *server, struct unit *unit, bool has_lea
         enum unit_state state = has_lease ? UNIT_STATE_FAILED : UNIT_STATE_STOPPED;
         unit->state = status.is_loaded ? state : UNIT_STATE_MISSING;
         unit->is_stop_queued = false;
-        if (!has_lease) {
+        if (has_lease) {
+            return 0;
+        }
+        unit->awaits_stop = false;
+        /* Whoever has stopped the unit may start it again, unaware that the VIP has left. */
+        if (!unit->must_not_start) {
             remove_unit_started_file(unit);
-            unit->awaits_stop = false;
         }
         return 0;
     }
@@ -642,6 +648,7 @@ static int write_handover_file(const struct server *server)
         message.n_items++;
         TEXT_COPY(item->name, unit->name);
         item->order = unit->is_start_queued && now_ns < unit->lease_end_ns ? UNIT_ORDER_RUN : UNIT_ORDER_STOP;
+        item->must_not_start = item->order == UNIT_ORDER_RUN && unit->must_not_start;
         item->has_deadline = unit->deadline_ns != NO_DEADLINE;
         uint64_t end_ns = item->has_deadline != 0 ? unit->deadline_ns : unit->lease_end_ns;
         message.lease_end_ns = MAX(message.lease_end_ns, end_ns);

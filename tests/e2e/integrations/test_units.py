@@ -228,6 +228,28 @@ def test_unit_of_a_paused_vip_is_left_to_a_person_but_ends_with_the_lease(scene)
     scene.wait_runs_elsewhere(name)
 
 
+@pytest.mark.release
+def test_unit_that_was_left_stopped_cannot_run_beside_its_successor_without_vipd(scene):
+    scene.add_vip_on_a()
+    scene.c.vipctl("vip", "pause", "web", "--wait")
+    scene.a.systemctl("stop", "app")
+    stays(scene.find_hosts_running, [], until=after(2))
+    drop_in = "/run/systemd/system/vipd.service.d"  # Without it, the watchdog would bring a new daemon, which stops the unit.
+    scene.a.run("sh", "-c", f"mkdir -p {drop_in} && printf '[Service]\\nRestart=no\\n' >{drop_in}/stay-down.conf")
+    try:
+        scene.a.systemctl("daemon-reload")
+        scene.a.systemctl("kill", "--signal=STOP", "--kill-whom=main", "vipd")
+        successor = scene.wait_runs_elsewhere("a")
+        for signal in ("STOP", "KILL"):
+            scene.a.run("systemctl", "kill", f"--signal={signal}", "vipd", check=False)  # The watchdog may have been faster.
+            scene.a.write("/root/events", "")
+            scene.a.run("systemctl", "start", "app", check=False)  # The stop may cancel this job.
+            eventually(lambda: "app stopped" in scene.a.path("/root/events").read_text())
+            assert scene.find_hosts_running() == [successor.name]
+    finally:
+        scene.a.power_off()
+
+
 def test_clients_are_refused_only_once_the_unit_has_started(scene):
     """Nothing listens on the port, so the test sees when the kernel's refusals are dropped."""
 
