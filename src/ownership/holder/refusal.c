@@ -23,10 +23,13 @@ void refusal_reset(struct core *core, unsigned vip, const struct obstacles *know
 {
     struct refusal_watch *watch = get_watch(core, vip);
 
-    *watch = (struct refusal_watch){.reported = known->refusal, .since = now};
-    if (known->refusal.kind != REFUSAL_NONE) {
-        watch->kinds = (uint16_t)(1u << known->refusal.kind);
+    *watch = (struct refusal_watch){.since = now};
+    /* Nothing would end a REFUSAL_CLIENTS. The node does not adopt it, and so reports its end. */
+    if (known->refusal.kind == REFUSAL_NONE || known->refusal.kind == REFUSAL_CLIENTS) {
+        return;
     }
+    watch->reported = known->refusal;
+    watch->kinds = (uint16_t)(1u << known->refusal.kind);
 }
 
 void refusal_begin(struct core *core, unsigned vip, struct refusal refusal, time_ns now)

@@ -244,6 +244,19 @@ static void test_a_restart_does_not_ask(void **state)
     assert_non_null(bed_find(bed, ACT_ADDR_ADD));
 }
 
+static void test_a_restart_ends_a_refusal_that_only_format_10_knows(void **state)
+{
+    struct bed *bed = *state;
+
+    bed->table->format = DEAD_PORTS_FORMAT;
+    bed->table->vips[0].obstacles.refusal.kind = REFUSAL_CLIENTS;
+    memset(bed->core, 0, core_size());
+    core_init(bed->core, 1, BED_RUN, bed->table, bed->now);
+    bed_caught_up(bed);
+    assert_int_equal(bed->core->agent.tenures[0].refusal.reported.kind, REFUSAL_NONE);
+    assert_true(bed->core->agent.obstacles_differ);
+}
+
 /* ---------------------------------------------------------------- what is held (N6) */
 
 /* a holds v0, and the move that gave it is longer ago than a lease. */
@@ -460,6 +473,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_told_to_take_it_nevertheless, setup, teardown),
         cmocka_unit_test(test_intervals_of_probes),
         cmocka_unit_test_setup_teardown(test_a_restart_does_not_ask, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_restart_ends_a_refusal_that_only_format_10_knows, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_gate_closes_until_a_majority_speaks, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_claim_is_recorded_while_a_unit_fails, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_claim_is_defended, setup, teardown),
