@@ -308,6 +308,24 @@ static void put_where_served(struct plan *plan, int unit)
     plan->scratch->aux[unit] |= PLAN_KEPT | PLAN_CROWDED;
 }
 
+/* A role check with a weight drives the unit away, and the pause does not excuse that check. */
+static bool follows_role(const struct plan *plan, int unit)
+{
+    uint64_t unexcused = 0;
+
+    FOR_UNIT(slot, plan, unit) {
+        const struct vip *vip = &plan->table->vips[slot];
+
+        unexcused |= table_checks_of(plan->table, vip) & ~pause_get_ignored_checks(plan->table, vip);
+    }
+    FOR_BITS(check, unexcused & plan->table->roles) {
+        if (plan_in(plan->table->checks[check].failing, plan_home(plan, unit))) {
+            return driven_to(plan, unit) != SLOT_NONE;
+        }
+    }
+    return false;
+}
+
 static bool stays_for_pause(const struct plan *plan, int unit)
 {
     bool is_paused = false;
@@ -315,7 +333,7 @@ static bool stays_for_pause(const struct plan *plan, int unit)
     FOR_UNIT(vip, plan, unit) {
         is_paused |= vip_is_paused(&plan->table->vips[vip]);
     }
-    if (!is_paused || !is_at_home(plan, unit)) {
+    if (!is_paused || !is_at_home(plan, unit) || follows_role(plan, unit)) {
         return false;
     }
     uint64_t others = plan->scratch->able[unit] & plan->open & ~(1ull << plan_home(plan, unit));
