@@ -30,7 +30,9 @@ groups:
           action: "vipctl status"
 
       - alert: VipUnheld
-        expr: max by (cluster) (vipd_vips{state="unheld"} and ignoring (state) vipd_quorum == 1) > 0
+        expr: |
+          max by (cluster) (vipd_vips{state="unheld"} and ignoring (state) vipd_quorum == 1) > 0
+          unless on (cluster) (vipd_vip_paused == 1 unless on (cluster) vipd_vip_outage == 1)
         for: 30s
         labels: {severity: page}
         annotations:

@@ -320,6 +320,9 @@ static enum served_state judge_state(const struct api_call *call, const struct s
     if (state == VIP_UNKNOWN || core_is_served_by_other_branch(call->core, slot)) {
         return SERVED_UNKNOWN;
     }
+    if (pause_excuses_release(call->table, &call->table->vips[slot])) {
+        return SERVED_PAUSED;
+    }
     if (is_served_by_previous_owner(call, slot)) {
         return SERVED_YES;
     }

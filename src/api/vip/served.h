@@ -17,7 +17,7 @@ enum served_state
     SERVED_FAULTY,     /* The VIP is held, but its application or a service does not work. */
     SERVED_STARTING,   /* The VIP is held, and its units are starting. */
     SERVED_RECOVERING, /* The fault of a recorded outage is gone, but nothing shows yet that the VIP works. */
-    SERVED_PAUSED,     /* The VIP is held and paused, and its server does not work. That is no outage. */
+    SERVED_PAUSED,     /* The VIP is paused, and its server does not work. That is no outage. */
 };
 
 struct served

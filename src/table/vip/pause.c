@@ -9,14 +9,31 @@ int64_t pause_get_until_ms(const struct table *table, const struct vip *vip)
     return vip_is_paused(vip) ? table->pause_clock.origin_ms + (int64_t)vip->pause_end_ms : 0;
 }
 
-static bool has_other_primary(const struct table *table, const struct check *check, const struct vip *vip)
+/* Returns the nodes that the VIP allows, except for `node`. */
+static uint64_t get_other_nodes(const struct table *table, const struct vip *vip, int node)
 {
-    uint64_t primaries = role_find_holders(table, check) & ~check->bar.barred & ~check->bar.contenders;
+    uint64_t nodes = 0;
 
-    if (vip->settings.nodes != 0) {
-        primaries &= vip->settings.nodes;
+    FOR_NODES(other, table) {
+        if (other != node && !table->nodes[other].witness) {
+            nodes |= UINT64_C(1) << other;
+        }
     }
-    return (primaries & ~(UINT64_C(1) << vip->owner)) != 0;
+    return vip->settings.nodes != 0 ? nodes & vip->settings.nodes : nodes;
+}
+
+static uint64_t find_primaries(const struct table *table, const struct check *check)
+{
+    return role_find_holders(table, check) & ~check->bar.barred & ~check->bar.contenders;
+}
+
+/* The server of a node that is not admitted may have been promoted unseen. */
+static bool may_role_have_left(const struct table *table, const struct check *check, const struct vip *vip)
+{
+    uint64_t others = get_other_nodes(table, vip, vip->owner);
+
+    return has_bit(check->replicas, vip->owner) || (find_primaries(table, check) & others) != 0 ||
+           role_keep_admitted_nodes(table, others) != others;
 }
 
 uint64_t pause_get_ignored_checks(const struct table *table, const struct vip *vip)
@@ -26,11 +43,26 @@ uint64_t pause_get_ignored_checks(const struct table *table, const struct vip *v
     }
     uint64_t checks = table_checks_of(table, vip);
     FOR_BITS(slot, checks & table->roles) {
-        if (has_other_primary(table, &table->checks[slot], vip)) {
+        if (may_role_have_left(table, &table->checks[slot], vip)) {
             checks &= ~(UINT64_C(1) << slot);
         }
     }
     return checks;
+}
+
+bool pause_excuses_release(const struct table *table, const struct vip *vip)
+{
+    if (!vip_is_paused(vip) || vip->owner != SLOT_NONE || vip->prev == SLOT_NONE) {
+        return false;
+    }
+    uint64_t checks = table_checks_of(table, vip);
+    uint64_t others = get_other_nodes(table, vip, vip->prev);
+    FOR_BITS(slot, checks & table->roles) {
+        if ((find_primaries(table, &table->checks[slot]) & others) != 0) {
+            return false;
+        }
+    }
+    return (checks & table->roles) != 0 && table_may_own_despite(table, vip->prev, vip, checks);
 }
 
 bool pause_covers_check(const struct table *table, int check)

@@ -36,8 +36,12 @@ static inline bool vip_is_paused(const struct vip *vip)
 int64_t pause_get_until_ms(const struct table *table, const struct vip *vip);
 
 /* Returns the checks whose failure on the VIP's owner has no effect because of a pause. A role check counts
- * again as soon as another node has the role. */
+ * again as soon as another node may have the role. */
 uint64_t pause_get_ignored_checks(const struct table *table, const struct vip *vip);
+
+/* Returns whether a paused VIP with a role check has no owner, and only waits for the server of its last one.
+ */
+bool pause_excuses_release(const struct table *table, const struct vip *vip);
 
 /* Returns whether the check has enabled VIPs, and all of them are paused. */
 bool pause_covers_check(const struct table *table, int check);

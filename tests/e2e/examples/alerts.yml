@@ -46,6 +46,16 @@ tests:
       - {expr: 'ALERTS', eval_time: 9m, exp_samples: []}
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 18m, exp_samples: [{labels: '{}', value: 7}]}
 
+  - name: a paused VIP is released until its database is back, and the pause ends first
+    interval: 15s
+    input_series:
+      - {series: 'vipd_vip_paused{cluster="p", instance="a", vip="db"}', values: '1x20 0x20'}
+      - {series: 'vipd_vips{cluster="p", instance="a", state="unheld"}', values: '1x40'}
+      - {series: 'vipd_quorum{cluster="p", instance="a"}', values: '1x40'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="VipUnheld"}', eval_time: 4m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="VipUnheld", alertstate="firing"})', eval_time: 8m, exp_samples: [{labels: '{}', value: 1}]}
+
   - name: another database loses its primary while a VIP is paused
     interval: 15s
     input_series:

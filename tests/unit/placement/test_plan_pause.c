@@ -18,6 +18,7 @@ struct story
     bool is_pinned_to_b;
     uint64_t drained;
     uint64_t excluded;
+    bool is_c_fenced;
     int paused_owner;
     int unpaused_owner;
 };
@@ -39,6 +40,9 @@ static int find_owner(const struct story *story, bool is_paused)
     }
     if (story->is_pinned_to_b) {
         vip->settings.pinned = 1;
+    }
+    if (story->is_c_fenced) {
+        table.nodes[2].status = NODE_FENCED;
     }
     table_index(&table);
     input.drained = story->drained;
@@ -67,6 +71,15 @@ static void test_owners_with_and_without_a_pause(void **state)
         {"the primary stops beside a stale one",
          {.spec = role, .failing = A | C, .passing = B, .bar = {.primary = A, .barred = B}},
          .paused_owner = 0,
+         .unpaused_owner = SLOT_NONE},
+        {"the primary stops while another node's role is unknown",
+         {.spec = role, .failing = A | B | C, .bar.primary = A},
+         .is_c_fenced = true,
+         .paused_owner = SLOT_NONE,
+         .unpaused_owner = SLOT_NONE},
+        {"the primary becomes a replica",
+         {.spec = role, .failing = A | B | C, .replicas = A, .bar.primary = A},
+         .paused_owner = SLOT_NONE,
          .unpaused_owner = SLOT_NONE},
         {"a replica is promoted",
          {.spec = role, .failing = A | C, .passing = B, .bar.primary = B},
@@ -112,9 +125,32 @@ static void test_owners_with_and_without_a_pause(void **state)
     }
 }
 
+static bool is_release_excused(struct check check, bool is_paused)
+{
+    check.spec = (struct check_spec){.role = true, .release = true};
+    (void)find_owner(&(struct story){.check = check, .is_c_fenced = true}, is_paused);
+    table.vips[0].owner = SLOT_NONE;
+    table.vips[0].prev = 0;
+    return pause_excuses_release(&table, &table.vips[0]);
+}
+
+static void test_a_release_is_excused_while_it_waits_for_the_last_owner(void **state)
+{
+    const struct check stopped = {.failing = A | B, .bar.primary = A};
+
+    assert_false(is_release_excused(stopped, false));
+    assert_false(is_release_excused((struct check){.failing = A, .passing = B, .bar.primary = B}, true));
+    assert_false(is_release_excused((struct check){.failing = B, .passing = A, .bar.barred = A}, true));
+    assert_true(is_release_excused(stopped, true));
+    table.nodes[0].status = NODE_FENCED;
+    assert_false(pause_excuses_release(&table, &table.vips[0]));
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_owners_with_and_without_a_pause)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_owners_with_and_without_a_pause),
+        cmocka_unit_test(test_a_release_is_excused_while_it_waits_for_the_last_owner)};
 
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
