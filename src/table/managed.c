@@ -76,6 +76,19 @@ bool managed_find_reference(const struct table *table, struct managed_reference 
     return false;
 }
 
+bool managed_has_vips(const struct table *table)
+{
+    if (table->managed_index == 0) {
+        return false;
+    }
+    FOR_VIPS(slot, vip, table) {
+        if (object_is_managed(table, OBJECT_VIP, slot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool managed_is_vip_bound(const struct table *table, const struct vip *vip)
 {
     uint64_t nodes = vip->settings.nodes;

@@ -20,6 +20,9 @@ struct managed_reference
 /* Returns whether the configuration refers to a managed object. If so, *ret is the first such reference. */
 bool managed_find_reference(const struct table *table, struct managed_reference *ret);
 
+/* Returns whether any VIP is managed. */
+bool managed_has_vips(const struct table *table);
+
 /* Returns whether the VIP is bound: it is managed, and only one node is allowed to hold it. Its manager moves
  * it, so it does not count in drains, removals and the redundancy. `vip` must point into the table. */
 bool managed_is_vip_bound(const struct table *table, const struct vip *vip);

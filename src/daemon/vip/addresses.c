@@ -7,7 +7,7 @@
 #include "daemon/timer.h"
 #include "daemon/vip/interim.h"
 #include "io/net/announcer.h"
-#include "table/object.h"
+#include "table/managed.h"
 #include "table/pair.h"
 #include "table/timing.h"
 #include "table/vip/stateless.h"
@@ -328,23 +328,26 @@ static uint32_t grant_lifetime_s(struct addresses *addresses)
     return lifetime_s;
 }
 
-/* Returns the longer lifetime of a stateless VIP's address, or 0, and tells the fence of it. The address of a
- * managed VIP has none, because another program may have to serve it soon after this daemon's end. */
-static uint32_t grant_longer_lifetime_s(struct addresses *addresses, int slot)
+/* Returns the longer lifetime of a stateless VIP's address, or 0, and tells the fence of it. The fence has
+ * one expiry time for all addresses, and another program may have to serve a managed VIP soon after this
+ * daemon's end. So beside managed VIPs, only a VIP that no other node could take over has a longer lifetime.
+ */
+static uint32_t grant_longer_lifetime_s(struct addresses *addresses, int slot, bool has_managed_vips)
 {
     const struct context *context = addresses->context;
     const struct table *table = context->table;
     struct fence *fence = packet_fence_get_ebpf(addresses->deps.fence);
     uint32_t lifetime_s = STATELESS_LIFETIME_S;
 
-    if (fence == nullptr || !stateless_applies_to_vip(table, &table->vips[slot]) ||
-        object_is_managed(table, OBJECT_VIP, slot)) {
+    if (fence == nullptr || !stateless_applies_to_vip(table, &table->vips[slot])) {
         return 0;
     }
     if (core_outlasts_hang(context->core, slot)) {
         lifetime_s = ALONE_LIFETIME_S;
         addresses->alone_rounds_left = ALONE_ROUNDS;
         fence_set_alone_deadline(fence, daemon_now() + (uint64_t)ALONE_LIFETIME_S * 1000 * MS);
+    } else if (has_managed_vips) {
+        return 0;
     }
     fence_set_lifetime(fence, daemon_now() + ((uint64_t)lifetime_s + LIFETIME_MARGIN_S) * 1000 * MS);
     return lifetime_s;
@@ -389,6 +392,7 @@ static int collect_renewals(struct addresses *addresses)
 {
     const struct context *context = addresses->context;
     time_ns now = daemon_now();
+    bool has_managed_vips = managed_has_vips(context->table);
     int slot = addresses->next_renewed_slot;
     int n = 0;
 
@@ -401,7 +405,7 @@ static int collect_renewals(struct addresses *addresses)
         if (vip->used && core_link_for(context->core, slot) && core_may_hold(context->core, slot, now) &&
             context_host_has_vip(context, vip)) {
             addresses->batch[n].address = vip->address;
-            addresses->batch[n].min_lifetime_s = grant_longer_lifetime_s(addresses, slot);
+            addresses->batch[n].min_lifetime_s = grant_longer_lifetime_s(addresses, slot, has_managed_vips);
             n++;
         }
     }
@@ -532,10 +536,11 @@ static int add_address_batch(struct addresses *addresses, const uint16_t *slots,
 {
     int interface_errors[BATCH_MAX] = {0};
 
+    bool has_managed_vips = managed_has_vips(addresses->context->table);
     addresses->ops->batch_begins(addresses->ud);
     for (int i = 0; i < n; i++) {
         interface_errors[i] = prepare_interface(addresses, slots[i], &batch[i]);
-        batch[i].min_lifetime_s = grant_longer_lifetime_s(addresses, slots[i]);
+        batch[i].min_lifetime_s = grant_longer_lifetime_s(addresses, slots[i], has_managed_vips);
         fence_map_prepare_address(addresses->deps.map, slots[i]);
         addresses->ops->before_add(addresses->ud, slots[i]);
     }

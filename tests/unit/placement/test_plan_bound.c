@@ -1,6 +1,7 @@
 /* A managed VIP with one allowed node is exempt from that node's drain (table/managed.h). */
 
 #include "plan_bed.h"
+#include "table/managed.h"
 #include "table/vip/vip_texts.h"
 
 #define B 1
@@ -67,12 +68,24 @@ static void test_nothing_but_the_drain_is_excused(void **state)
     }
 }
 
+static void test_only_an_existing_vip_with_a_manager_counts_as_managed(void **state)
+{
+    cluster(3);
+    add_vip_for_b(B, "");
+    assert_false(managed_has_vips(&table));
+    struct vip *managed = add_vip_for_b(B, "robot");
+    assert_true(managed_has_vips(&table));
+    managed->deleted = true;
+    assert_false(managed_has_vips(&table));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_drain_strands_only_the_other_vips),
         cmocka_unit_test(test_a_drained_node_gets_only_its_bound_vips),
         cmocka_unit_test(test_nothing_but_the_drain_is_excused),
+        cmocka_unit_test(test_only_an_existing_vip_with_a_manager_counts_as_managed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
