@@ -211,15 +211,14 @@ static void write_summary(struct alert *alert, const struct alert_rule *rule, co
     utf8_replace_controls(alert->summary, ' '); /* The text may have been truncated within a character. */
 }
 
-/* Returns the problem's alert with its labels, key and receivers. */
-static struct alert describe_problem(const struct table *table, const struct problem *problem,
-                                     enum severity severity)
+/* Returns the problem's alert with its labels and key, but without receivers. */
+static struct alert describe_labels(const struct table *table, const struct problem *problem,
+                                    enum severity severity)
 {
     struct alert alert = {
         .severity = severity,
         .subject_kind = problem->kind,
         .since_ms = problem->since_ms,
-        .receivers = find_receivers(table, problem, severity),
     };
 
     TEXT_COPY(alert.name, alert_rules_get(problem->cause)->name);
@@ -250,8 +249,9 @@ static struct present_alert *add_alert_with_severity(struct collector *collector
     }
     const struct table *table = collector->call->table;
     const struct alert_rule *rule = alert_rules_get(problem->cause);
-    struct alert alert = describe_problem(table, problem, severity);
+    struct alert alert = describe_labels(table, problem, severity);
 
+    alert.receivers = find_receivers(table, problem, severity);
     if (!reserve_place(collector, &alert)) {
         return NULL;
     }
@@ -429,6 +429,26 @@ static void collect_problem(struct collector *collector, const struct problem *p
     }
 }
 
+/* A pause begins no alert, and ends none. */
+static void keep_open_alerts(struct collector *collector, const struct problem_list *problems)
+{
+    const struct table *table = collector->call->table;
+
+    FOR_PROBLEMS(problem, problems)
+    {
+        if (!problem->is_paused || table->alerts.n == 0) {
+            continue;
+        }
+        struct alert alert = describe_labels(table, problem, alert_rules_get(problem->cause)->severity);
+        if (!is_open(table, alert.key) || !reserve_place(collector, &alert)) {
+            continue;
+        }
+        collector->list->items[collector->list->n] =
+            (struct present_alert){.alert = alert, .is_paused = true};
+        collector->list->n++;
+    }
+}
+
 static uint32_t count_open_warnings(const struct table *table)
 {
     uint32_t n_open = 0;
@@ -451,6 +471,9 @@ static void collect_problems(struct collector *collector)
         if (problem->is_confirmed && !is_full(collector)) {
             collect_problem(collector, problem);
         }
+    }
+    if (collector->list != NULL) {
+        keep_open_alerts(collector, &problems);
     }
 }
 

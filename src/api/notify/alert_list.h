@@ -16,6 +16,7 @@ struct present_alert
     struct alert alert;
     uint32_t delay_ms; /* The problem must last this long before it is announced. */
     bool is_outage;    /* The alert is an outage, or the cause of one. */
+    bool is_paused;    /* The alert is open, and a pause excuses its problem. */
 };
 
 struct alert_list

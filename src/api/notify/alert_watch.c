@@ -9,6 +9,8 @@
 /* A new leader lacks the nodes' reports, and VIPs need a moment to return with the quorum. */
 #define NEW_LEADER_MS 5000
 #define MISSING_MS 2000 /* A problem has ended when it has been missing for this long. */
+/* After a pause, a port must fail for three seconds before that is known again. */
+constexpr uint64_t RESUMED_MS = 5000;
 
 void alert_watch_reset(struct alert_watch *watch)
 {
@@ -37,7 +39,7 @@ static struct watched_alert *find_or_add(struct alert_watch *watch, uint64_t key
 
 static bool is_gone(const struct watched_alert *watched, uint64_t now_ms)
 {
-    return now_ms >= watched->last_ms + MISSING_MS;
+    return now_ms >= watched->last_ms + MISSING_MS && now_ms >= watched->kept_until_ms;
 }
 
 static void forget_gone_alerts(struct alert_watch *watch, const struct table *table, uint64_t now_ms)
@@ -81,6 +83,7 @@ static void note_present_alert(struct alert_watch *watch, const struct api_view 
         return;
     }
     watched->last_ms = now_ms;
+    watched->kept_until_ms = item->is_paused ? now_ms + RESUMED_MS : 0;
     if (stored != NULL && stored->ended_ms == 0) {
         if ((item->alert.receivers & ~stored->receivers) != 0) {
             add_change(watch, &item->alert);

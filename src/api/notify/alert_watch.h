@@ -12,6 +12,7 @@ struct watched_alert
     uint64_t key;
     uint64_t first_ms;
     uint64_t last_ms;
+    uint64_t kept_until_ms; /* A pause keeps the alert open until then. */
 };
 
 /* The caller provides this struct, filled with zeroes. Its times are those of a monotonic clock. */

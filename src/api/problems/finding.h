@@ -54,6 +54,7 @@ struct finding
     const char *vip;          /* the name of the affected VIP */
     struct problem_port port; /* the affected port of that VIP */
     bool is_on_holder;        /* The port fails on the node that owns the VIP. */
+    bool is_paused;           /* All its VIPs are paused, so it gets no new alert. */
     int64_t since_ms;         /* Unix time at which the problem began */
     const char *effect;       /* the problem's consequence */
     const char *command;      /* a command line that the user can copy */

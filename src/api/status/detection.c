@@ -12,6 +12,7 @@
 #include "table/vip/kind_change.h"
 #include "table/role.h"
 #include "table/service/service_pool.h"
+#include "table/vip/readiness.h"
 #include "table/vip/stateless.h"
 
 static struct problem make_problem(enum problem_cause cause, enum alert_subject kind, int subject, int node)
@@ -28,6 +29,20 @@ static void add_if_present(const struct api_call *call, struct problem_list *lis
     problem.is_observed = is_observed;
     problem.is_confirmed = is_confirmed;
     api_append_problem(call, list, &problem);
+}
+
+/* Adds a problem of servers. If a pause excuses it, `status` leaves it out, and it only keeps an open alert.
+ */
+static void add_server_problem(const struct api_call *call, struct problem_list *list, struct problem problem,
+                               bool is_observed, bool is_confirmed)
+{
+    if (!problem.is_paused) {
+        add_if_present(call, list, problem, is_observed, is_confirmed);
+    } else if (is_confirmed) {
+        problem.in_family[0] = false;
+        problem.in_family[1] = false;
+        api_append_problem(call, list, &problem);
+    }
 }
 
 /* ---------------------------------------------------------------- The cluster and its nodes */
@@ -54,15 +69,14 @@ static void detect_recorded_node_faults(const struct api_call *call, struct prob
 static void detect_role_problems(const struct api_call *call, struct problem_list *list, int slot)
 {
     const struct check *check = &call->table->checks[slot];
+    struct problem missing = make_problem(PROBLEM_ROLE_MISSING, ALERT_SUBJECT_CHECK, slot, SLOT_NONE);
     enum alarm observed;
 
     if (!role_find_alarm(call->table, check, &observed)) {
         observed = ALARM_OFF;
     }
-    if (!pause_covers_check(call->table, slot)) {
-        add_if_present(call, list, make_problem(PROBLEM_ROLE_MISSING, ALERT_SUBJECT_CHECK, slot, SLOT_NONE),
-                       observed == ALARM_NONE_PASSES, check->alarm == ALARM_NONE_PASSES);
-    }
+    missing.is_paused = pause_covers_check(call->table, slot);
+    add_server_problem(call, list, missing, observed == ALARM_NONE_PASSES, check->alarm == ALARM_NONE_PASSES);
     add_if_present(call, list, make_problem(PROBLEM_ROLE_DUPLICATED, ALERT_SUBJECT_CHECK, slot, SLOT_NONE),
                    observed == ALARM_SEVERAL_PASS, check->alarm == ALARM_SEVERAL_PASS);
 }
@@ -75,14 +89,13 @@ static void detect_check_problems(const struct api_call *call, struct problem_li
         detect_role_problems(call, list, slot);
         return;
     }
-    if (table->checks[slot].failing != 0 && pause_covers_check(table, slot)) {
-        return;
-    }
+    struct problem problem = make_problem(PROBLEM_CHECK_FAILING, ALERT_SUBJECT_CHECK, slot, SLOT_NONE);
+    problem.is_paused = table->checks[slot].failing != 0 && pause_covers_check(table, slot);
     FOR_BITS(node, table->checks[slot].failing) {
         bool counts = table->nodes[node].status == NODE_ADMITTED && !table->nodes[node].witness;
 
-        add_if_present(call, list, make_problem(PROBLEM_CHECK_FAILING, ALERT_SUBJECT_CHECK, slot, node),
-                       counts, counts);
+        problem.node = node;
+        add_server_problem(call, list, problem, counts, counts);
     }
 }
 
@@ -107,11 +120,11 @@ static void detect_pool_problems(const struct api_call *call, struct problem_lis
             !drained.in_family[i] && service_all_backends_failed(service, &health, FAMILIES[i]);
         split.in_family[i] = service_is_role_duplicated(service, &health, FAMILIES[i]);
     }
-    if (!pause_covers_service(call->table, slot)) {
-        add_if_present(call, list, drained, drained.in_family[0] || drained.in_family[1], false);
-        add_if_present(call, list, failing, failing.in_family[0] || failing.in_family[1],
+    drained.is_paused = pause_covers_service(call->table, slot);
+    failing.is_paused = drained.is_paused;
+    add_server_problem(call, list, drained, drained.in_family[0] || drained.in_family[1], false);
+    add_server_problem(call, list, failing, failing.in_family[0] || failing.in_family[1],
                        service->alarm == ALARM_NONE_PASSES);
-    }
     add_if_present(call, list, split, split.in_family[0] || split.in_family[1],
                    service->alarm == ALARM_SEVERAL_PASS);
 }
@@ -125,12 +138,10 @@ static void detect_service_problems(const struct api_call *call, struct problem_
     if (service->check.role) {
         return; /* All backends but one should fail. */
     }
-    if (pause_covers_service(call->table, slot)) {
-        return;
-    }
+    problem.is_paused = pause_covers_service(call->table, slot);
     for (int backend = 0; backend < service->n_backends; backend++) {
         problem.backend = backend;
-        add_if_present(call, list, problem, false, service->backends[backend].has_failed);
+        add_server_problem(call, list, problem, false, service->backends[backend].has_failed);
     }
 }
 
@@ -214,10 +225,34 @@ static void detect_obstacles(const struct api_call *call, struct problem_list *l
                    vip->obstacles.conflict.kind != CONFLICT_NONE);
 }
 
+/* The owner of a paused VIP reports a failing port as unknown, so only a port that works ends an alert. */
+static void detect_paused_faults(const struct api_call *call, struct problem_list *list, int slot,
+                                 enum served_state state)
+{
+    int owner = (int)call->table->vips[slot].owner;
+    struct problem outage = make_problem(PROBLEM_VIP_NOT_SERVING, ALERT_SUBJECT_VIP, slot, SLOT_NONE);
+    struct problem failure = make_problem(PROBLEM_PORT_FAILING, ALERT_SUBJECT_VIP, slot, owner);
+    const struct learnt_port *ports;
+    unsigned n_ports = owner != SLOT_NONE ? readiness_get_ports(call->table, slot, &ports) : 0;
+    unsigned n_working = 0;
+
+    failure.is_paused = true;
+    for (unsigned i = 0; i < n_ports; i++) {
+        bool works = port_sign_get_state(learnt_port_get_sign(&ports[i], owner)) == PORT_WORKS;
+
+        n_working += works;
+        failure.port = (struct problem_port){.number = ports[i].number, .is_udp = ports[i].is_udp};
+        add_server_problem(call, list, failure, false, !works);
+    }
+    outage.is_paused = true;
+    add_server_problem(call, list, outage, false, state == SERVED_PAUSED || (n_ports > 0 && n_working == 0));
+}
+
 static void detect_vip_problems(const struct api_call *call, struct problem_list *list,
                                 const struct served_scan *scan, int slot)
 {
-    const struct problem reason = explain_unserved_vip(call, slot, api_judge_served(call, scan, slot));
+    const struct served served = api_judge_served(call, scan, slot);
+    const struct problem reason = explain_unserved_vip(call, slot, served);
     int link_holder = api_get_link_holder(call->view, slot);
 
     if (reason.cause != PROBLEM_OK) {
@@ -235,6 +270,9 @@ static void detect_vip_problems(const struct api_call *call, struct problem_list
                    kind_change_is_pending(call->table, &call->table->vips[slot]), false);
     detect_further_faults(call, list, slot, reason.cause);
     detect_obstacles(call, list, slot);
+    if (vip_is_paused(&call->table->vips[slot]) && served.state != SERVED_DISABLED) {
+        detect_paused_faults(call, list, slot, served.state);
+    }
 }
 
 static void detect_cluster_problems(const struct api_call *call, struct problem_list *list)

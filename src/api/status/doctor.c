@@ -563,7 +563,8 @@ static struct problem convert_finding(const struct table *table, const struct li
         .detail = listed->message,
         .port = finding->port,
         .is_observed = true,
-        .is_confirmed = true,
+        .is_confirmed = !finding->is_paused,
+        .is_paused = finding->is_paused,
     };
 }
 

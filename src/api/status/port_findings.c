@@ -15,7 +15,7 @@ static const char *describe_effect(const struct api_call *call, const struct por
     uint64_t others =
         api_find_nodes_for_ports(call->table, vip) & ~learnt_port_get_failing_nodes(failure->port);
 
-    if (others == 0 && failure->port->impact == PORT_IMPACT_NONE) {
+    if (others == 0 && !vip_is_paused(vip) && failure->port->impact == PORT_IMPACT_NONE) {
         return "no node serves this port; if it is retired, vipd forgets it after an hour";
     }
     if (vip->owner == failure->node) {
@@ -50,6 +50,7 @@ void api_add_port_findings(const struct api_call *call)
                             .vip = call->table->vips[failure->vip].name,
                             .port = {.number = failure->port->number, .is_udp = failure->port->is_udp},
                             .is_on_holder = call->table->vips[failure->vip].owner == failure->node,
+                            .is_paused = failure->is_paused,
                             .effect = describe_effect(call, failure),
                             .command = api_format(call, "ss -tulnp  # on %s", node),
                             .advice = get_advice(learnt_port_get_sign(failure->port, failure->node)),

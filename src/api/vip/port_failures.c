@@ -21,8 +21,11 @@ static uint64_t find_running_holders(const struct table *table)
 
 static uint64_t select_allowed_nodes(const struct vip *vip, uint64_t nodes)
 {
-    if (!vip->settings.enabled || vip_is_paused(vip)) {
+    if (!vip->settings.enabled) {
         return 0;
+    }
+    if (vip_is_paused(vip) && vip->owner != SLOT_NONE) {
+        nodes &= ~(UINT64_C(1) << vip->owner);
     }
     return vip->settings.nodes != 0 ? nodes & vip->settings.nodes : nodes;
 }
@@ -35,12 +38,15 @@ uint64_t api_find_nodes_for_ports(const struct table *table, const struct vip *v
 static void add_failure(const struct table *table, struct port_failures *list, int node, int slot,
                         const struct learnt_port *port)
 {
+    bool is_paused = vip_is_paused(&table->vips[slot]);
+
     FOR_FIRST(failure, list->items, list->n) {
         if (failure->node != node || failure->port->number != port->number ||
             failure->port->is_udp != port->is_udp) {
             continue;
         }
         failure->n_vips++;
+        failure->is_paused &= is_paused;
         if (table->vips[slot].owner == node && table->vips[failure->vip].owner != node) {
             failure->vip = slot;
             failure->port = port;
@@ -48,10 +54,11 @@ static void add_failure(const struct table *table, struct port_failures *list, i
         return;
     }
     if (list->n == PORT_FAILURES_MAX) {
-        list->further_nodes |= 1ull << node;
+        list->further_nodes |= (uint64_t)!is_paused << node;
         return;
     }
-    list->items[list->n] = (struct port_failure){.node = node, .vip = slot, .port = port, .n_vips = 1};
+    list->items[list->n] =
+        (struct port_failure){.node = node, .vip = slot, .port = port, .n_vips = 1, .is_paused = is_paused};
     list->n++;
 }
 

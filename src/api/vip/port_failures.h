@@ -16,6 +16,7 @@ struct port_failure
     int vip;                        /* one of its VIPs, and if possible one that the node owns */
     const struct learnt_port *port; /* of that VIP */
     uint32_t n_vips;
+    bool is_paused; /* All these VIPs are paused. */
 };
 
 struct port_failures
@@ -26,7 +27,7 @@ struct port_failures
 };
 
 /* Returns the nodes whose verdicts on the VIP's ports matter: they run, and the VIP's settings allow them.
- * A VIP that is disabled or paused has none. */
+ * A disabled VIP has none, and a pause leaves the owner out. */
 uint64_t api_find_nodes_for_ports(const struct table *table, const struct vip *vip);
 
 /* Lists the ports that fail on the bit set `nodes`. */

@@ -591,6 +591,49 @@ static void test_alerts_outlast_a_snapshot(void **state)
     assert_string_equal(copy->alerts.items[0].summary, table->alerts.items[0].summary);
 }
 
+static void pause_web(struct story *story, const char *operation)
+{
+    assert_int_equal(ask(story->bench, operation, "vips*", "web", NULL), CONTROL_DONE);
+}
+
+static void test_pause_neither_ends_nor_begins_the_alert_of_a_standby(void **state)
+{
+    assert_matches(
+        receive_after(*state, "judge_port cab probe-answered; judge_port b no-socket; wait 11s", &first),
+        "warning firing: *");
+    pause_web(*state, "vip.pause");
+    assert_string_equal(receive_after(*state, "judge_port a no-socket; fail_check a; wait 15s", &second), "");
+    assert_int_equal(value_get(report_ask(*state, "status"), "problems")->n, 2);
+    story_tell(*state, "judge_port a probe-answered; pass_check a; wait 10s");
+    pause_web(*state, "vip.resume");
+    assert_string_equal(receive_after(*state, "wait 15s", &second), "");
+    assert_matches(receive_after(*state, "judge_port b probe-answered; wait 3s", &second),
+                   "warning resolved: *");
+}
+
+static void test_page_of_a_paused_vip_ends_only_with_its_fault(void **state)
+{
+    assert_matches(receive_after(*state, "fail_check abc; wait 5s", &first), "critical firing: *");
+    pause_web(*state, "vip.pause");
+    assert_string_equal(receive_after(*state, "wait 15s", &second), "");
+    assert_matches(receive_after(*state, "pass_check abc; wait 15s", &second), "critical resolved: *");
+    assert_all_is_resolved(*state);
+}
+
+static void test_pause_does_not_end_the_page_of_a_port_that_it_makes_unknown(void **state)
+{
+    const struct port_update unknown = {.vip = (uint16_t)story_find_web(*state), .number = 80};
+
+    assert_matches(
+        receive_after(*state, "judge_port c client-answered; refuse_clients c all; wait 12s", &first),
+        "critical firing: *");
+    pause_web(*state, "vip.pause");
+    story_report_port(*state, 2, unknown);
+    assert_string_equal(receive_after(*state, "wait 15s", &second), "");
+    pause_web(*state, "vip.resume");
+    assert_string_equal(receive_after(*state, "wait 4s; refuse_clients c all; wait 12s", &second), "");
+}
+
 #define STORY_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -619,6 +662,9 @@ int main(void)
         STORY_TEST(test_metric_counts_problems_whatever_is_sent),
         STORY_TEST(test_late_report_does_not_finish_the_next_message),
         STORY_TEST(test_alerts_outlast_a_snapshot),
+        STORY_TEST(test_pause_neither_ends_nor_begins_the_alert_of_a_standby),
+        STORY_TEST(test_page_of_a_paused_vip_ends_only_with_its_fault),
+        STORY_TEST(test_pause_does_not_end_the_page_of_a_port_that_it_makes_unknown),
         STORY_TEST(test_past_outage_in_the_page_of_a_present_one_has_no_resolution_of_its_own),
         STORY_TEST(test_page_for_a_past_outage_is_resolved_before_any_other_message),
         cmocka_unit_test_setup_teardown(test_resolution_of_a_past_outage_does_not_deny_an_open_page, set_up,
