@@ -66,6 +66,12 @@ static void detect_recorded_node_faults(const struct api_call *call, struct prob
 
 /* ---------------------------------------------------------------- Checks */
 
+/* Returns whether the last primary runs, but has no result of the check, as after a restart of its daemon. */
+static bool awaits_result_of_primary(const struct table *table, const struct check *check)
+{
+    return role_keep_admitted_nodes(table, check->bar.primary & ~(check->passing | check->failing)) != 0;
+}
+
 static void detect_role_problems(const struct api_call *call, struct problem_list *list, int slot)
 {
     const struct check *check = &call->table->checks[slot];
@@ -75,8 +81,11 @@ static void detect_role_problems(const struct api_call *call, struct problem_lis
     if (!role_find_alarm(call->table, check, &observed)) {
         observed = ALARM_OFF;
     }
+    bool is_recorded = check->alarm == ALARM_NONE_PASSES;
+    bool is_missing =
+        observed == ALARM_NONE_PASSES && (is_recorded || !awaits_result_of_primary(call->table, check));
     missing.is_paused = pause_covers_check(call->table, slot);
-    add_server_problem(call, list, missing, observed == ALARM_NONE_PASSES, check->alarm == ALARM_NONE_PASSES);
+    add_server_problem(call, list, missing, is_missing, is_recorded);
     add_if_present(call, list, make_problem(PROBLEM_ROLE_DUPLICATED, ALERT_SUBJECT_CHECK, slot, SLOT_NONE),
                    observed == ALARM_SEVERAL_PASS, check->alarm == ALARM_SEVERAL_PASS);
 }

@@ -40,6 +40,7 @@
 #include "api/vip/serving.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
+#include "ownership/lease/restart.h"
 #include "ownership/standing/contact.h"
 #include "ownership/standing/standing.h"
 #include "ownership/standing/vip_conditions.h"
@@ -70,6 +71,9 @@ static bool is_in_contact(const struct api_call *call, int slot)
 {
     struct conditions list;
 
+    if (core_is_node_restarting(call->core, slot, call->now)) {
+        return false;
+    }
     api_list_node_conditions(call, slot, &list);
     return !conditions_include(&list, CONDITION_ABSENT) && !conditions_include(&list, CONDITION_FENCED) && !conditions_include(&list, CONDITION_NO_REPLIES);
 }

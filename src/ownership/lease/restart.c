@@ -44,6 +44,11 @@ bool core_has_restarted_without_leader(const struct core *core, int node)
     return restart_is_announced(core, node) && core->lead.leader == 0;
 }
 
+bool core_is_node_restarting(const struct core *core, int node, time_ns now)
+{
+    return node != core->slot && now < core->hearing[node].restart_until;
+}
+
 /* Returns whether one of `nodes` has a disk that is too slow for the log entry of a restart. The daemon
  * would exit before the entry is written, and could hold no VIP after its restart until the entry is
  * committed. */

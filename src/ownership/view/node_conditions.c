@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "ownership/lease/restart.h"
 #include "ownership/standing/impairments.h"
 #include "ownership/view/conditions.h"
 #include "ownership/view/view_private.h"
@@ -89,7 +90,8 @@ void conditions_list_for_node(const struct core *core, int node, struct node_con
         add_absence(core, connection, now, ret);
     }
     add_membership(core->table, ret);
-    add_if(ret, CONDITION_NO_REPLIES, knows_leases && !has_lease && !member->witness);
+    add_if(ret, CONDITION_NO_REPLIES,
+           knows_leases && !has_lease && !member->witness && !core_is_node_restarting(core, node, now));
     conditions_add_impairments(core, node, now, ret);
     add_host_faults(member, ret);
     add_if(ret, CONDITION_STUCK, core_stuck(core, node, now));
