@@ -76,12 +76,12 @@ static void detect_role_problems(const struct api_call *call, struct problem_lis
 {
     const struct check *check = &call->table->checks[slot];
     struct problem missing = make_problem(PROBLEM_ROLE_MISSING, ALERT_SUBJECT_CHECK, slot, SLOT_NONE);
-    enum alarm observed;
+    enum alarm observed = ALARM_OFF;
+    bool has_results = role_find_alarm(call->table, check, &observed);
 
-    if (!role_find_alarm(call->table, check, &observed)) {
-        observed = ALARM_OFF;
-    }
-    bool is_recorded = check->alarm == ALARM_NONE_PASSES;
+    /* The table's alarm ends a moment after the fault. A pause may end in between, which must begin no alert.
+     */
+    bool is_recorded = check->alarm == ALARM_NONE_PASSES && !(has_results && observed == ALARM_OFF);
     bool is_missing =
         observed == ALARM_NONE_PASSES && (is_recorded || !awaits_result_of_primary(call->table, check));
     missing.is_paused = pause_covers_check(call->table, slot);

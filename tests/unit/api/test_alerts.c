@@ -634,6 +634,23 @@ static void test_pause_does_not_end_the_page_of_a_port_that_it_makes_unknown(voi
     assert_string_equal(receive_after(*state, "wait 4s; refuse_clients c all; wait 12s", &second), "");
 }
 
+static void test_role_that_returns_just_before_a_resume_begins_no_alert(void **state)
+{
+    struct story *story = *state;
+    struct table *table = story->cluster->table;
+
+    story_tell(story, "fail_check ab");
+    table->checks[0].spec.role = true;
+    table->checks[0].alarm = ALARM_NONE_PASSES; /* The leader has yet to commit its end. */
+    table->roles = 1;
+    story_tell(story, "wait 1s");
+    FOR_FIRST(alert, table->alerts.items, table->alerts.n) {
+        assert_string_not_equal(alert->cause, "role-missing");
+    }
+    assert_int_equal(table->checks[0].passing, 1 << 2);
+    assert_int_equal(table->checks[0].alarm, ALARM_NONE_PASSES);
+}
+
 #define STORY_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -662,6 +679,7 @@ int main(void)
         STORY_TEST(test_metric_counts_problems_whatever_is_sent),
         STORY_TEST(test_late_report_does_not_finish_the_next_message),
         STORY_TEST(test_alerts_outlast_a_snapshot),
+        STORY_TEST(test_role_that_returns_just_before_a_resume_begins_no_alert),
         STORY_TEST(test_pause_neither_ends_nor_begins_the_alert_of_a_standby),
         STORY_TEST(test_page_of_a_paused_vip_ends_only_with_its_fault),
         STORY_TEST(test_pause_does_not_end_the_page_of_a_port_that_it_makes_unknown),
