@@ -598,6 +598,9 @@ static bool is_vip_healthy(const struct vipd_value *vip)
            vipd_get(vip, "serving_why") == NULL && !get_bool(vip, "outage");
 }
 
+/* A state that began later than this after the VIP's last move has another reason than that move. */
+constexpr int64_t MOVE_LENGTH_MAX_MS = 10000;
+
 static const char *format_vip_status_cell(const struct vipd_value *row, const char *key, char buf[TEXT_SIZE],
                                           enum colour *ret)
 {
@@ -638,6 +641,11 @@ static const char *format_vip_status_cell(const struct vipd_value *row, const ch
     }
     if (is_vip_healthy(row) && get_bool(row, "every_node")) {
         return get_text_or(row, "why", phrase_for_move_reason(row));
+    }
+    int64_t moved_ms = get_int(row, "since_ms");
+    if (is_vip_healthy(row) && moved_ms != 0 &&
+        get_int(row, "state_since_ms") > moved_ms + MOVE_LENGTH_MAX_MS) {
+        return text_format(buf, TEXT_SIZE, "%s (%s)", phrase_for_move_reason(row), AGO(moved_ms));
     }
     return phrase_for_move_reason(row);
 }
