@@ -46,7 +46,12 @@ bool core_has_restarted_without_leader(const struct core *core, int node)
 
 bool core_is_node_restarting(const struct core *core, int node, time_ns now)
 {
-    return node != core->slot && now < core->hearing[node].restart_until;
+    const struct hearing *hearing = &core->hearing[node];
+
+    /* A new process may report the lease that it has found, and then none while it loads its packet fence. */
+    bool has_new_gap =
+        hearing->has_restarted && hearing->unserved != 0 && now < hearing->unserved + TIMING_RESTART_MS * MS;
+    return node != core->slot && (now < hearing->restart_until || has_new_gap);
 }
 
 /* Returns whether one of `nodes` has a disk that is too slow for the log entry of a restart. The daemon

@@ -9,7 +9,7 @@
  * is no leader. */
 bool core_has_restarted_without_leader(const struct core *core, int node);
 
-/* Returns whether another node has announced a restart, and still has time to get its lease again. */
+/* Returns whether another node may be restarting, and still has time to get its lease again. */
 bool core_is_node_restarting(const struct core *core, int node, time_ns now);
 
 #endif

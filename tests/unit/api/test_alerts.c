@@ -651,6 +651,19 @@ static void test_role_that_returns_just_before_a_resume_begins_no_alert(void **s
     assert_int_equal(table->checks[0].alarm, ALARM_NONE_PASSES);
 }
 
+static void test_gap_in_the_lease_of_a_new_process_is_no_problem_at_first(void **state)
+{
+    struct story *story = *state;
+
+    story_tell(story, "start c");
+    story->deaf = 1 << 2;
+    story_pass(story, STORY_TICK_MS);
+    assert_int_equal(value_get(report_ask(story, "status"), "problems")->n, 0);
+    story_tell(story, "wait 4s");
+    report_assert_value("status", report_ask(story, "status"),
+                        (const char *[]){"cause=node-cannot-receive", NULL});
+}
+
 #define STORY_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -679,6 +692,7 @@ int main(void)
         STORY_TEST(test_metric_counts_problems_whatever_is_sent),
         STORY_TEST(test_late_report_does_not_finish_the_next_message),
         STORY_TEST(test_alerts_outlast_a_snapshot),
+        STORY_TEST(test_gap_in_the_lease_of_a_new_process_is_no_problem_at_first),
         STORY_TEST(test_role_that_returns_just_before_a_resume_begins_no_alert),
         STORY_TEST(test_pause_neither_ends_nor_begins_the_alert_of_a_standby),
         STORY_TEST(test_page_of_a_paused_vip_ends_only_with_its_fault),
