@@ -14,7 +14,9 @@
 #include "table/vip/units.h"
 
 /* A VIP that is not served has an outage after these times. */
-#define UNHELD_GRACE_MS 5000   /* A failover with the slowest timing is over by then. */
+#define UNHELD_GRACE_MS 5000 /* A failover with the slowest timing is over by then. */
+/* A dead port is known after 3.6 s. This much later, a check with the default timing has moved the VIP. */
+#define PORT_GRACE_MS 4000
 #define NEW_VIP_GRACE_MS 60000 /* A VIP that is being set up has no clients yet. */
 
 static bool has_only_silent_backends(const struct api_call *call, int service, int vip)
@@ -345,6 +347,8 @@ static bool is_outage(const struct api_call *call, int slot, enum served_state s
     }
     if (state == SERVED_UNHELD) {
         grace_ms = UNHELD_GRACE_MS;
+    } else if (state == SERVED_FAULTY && log->fault == CONDITION_PORT_DEAD) {
+        grace_ms = PORT_GRACE_MS;
     } else if (vip->reason == REASON_NEW && log->uptime.served.n == 0 &&
                (log->fault == CONDITION_NONE || log->fault == CONDITION_UNITS_STARTING)) {
         grace_ms = NEW_VIP_GRACE_MS;

@@ -664,6 +664,15 @@ static void test_gap_in_the_lease_of_a_new_process_is_no_problem_at_first(void *
                         (const char *[]){"cause=node-cannot-receive", NULL});
 }
 
+static void test_dead_port_of_a_vip_with_a_check_pages_within_ten_seconds(void **state)
+{
+    /* The verdict comes about 4 s after the port has failed, and each step takes 1.5 s. */
+    assert_null(
+        strstr(receive_after(*state, "judge_port c client-answered; refuse_clients c all; wait 2s", &first),
+               "critical"));
+    assert_matches(receive_after(*state, "wait 2s", &first), "critical firing: *");
+}
+
 #define STORY_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -692,6 +701,7 @@ int main(void)
         STORY_TEST(test_metric_counts_problems_whatever_is_sent),
         STORY_TEST(test_late_report_does_not_finish_the_next_message),
         STORY_TEST(test_alerts_outlast_a_snapshot),
+        STORY_TEST(test_dead_port_of_a_vip_with_a_check_pages_within_ten_seconds),
         STORY_TEST(test_gap_in_the_lease_of_a_new_process_is_no_problem_at_first),
         STORY_TEST(test_role_that_returns_just_before_a_resume_begins_no_alert),
         STORY_TEST(test_pause_neither_ends_nor_begins_the_alert_of_a_standby),
