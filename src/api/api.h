@@ -175,6 +175,7 @@ struct api_survey
     int next; /* node slot to be looked at; NODES_MAX = done */
     uint32_t stranded[NODES_MAX];                 /* VIPs that nobody could hold without that node ... */
     uint16_t named[NODES_MAX][API_SURVEY_NAMED];  /* ... the first of them, by slot */
+    uint64_t last_resorts;                        /* the nodes for which all of them would get a last resort */
     struct
     {
         uint32_t n_vips; /* VIPs that would go to a node which fails one of their ports ... */

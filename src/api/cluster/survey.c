@@ -107,6 +107,19 @@ static void find_unready_successors(const struct api_view *view, struct api_surv
     }
 }
 
+/* Returns whether the plan in the scratch gives each of the `lost` VIPs to a node, as a last resort. */
+static bool have_last_resorts(const struct api_view *view, const uint64_t *lost, uint64_t lost_nodes)
+{
+    FOR_VIPS(slot, vip, view->table) {
+        int successor = view->scratch->plan.target[slot];
+
+        if (bitset_test(lost, slot) && (!vip->settings.stateless || successor < 0 || has_bit(lost_nodes, successor))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void look_at(const struct api_view *view, struct api_survey *survey, int node)
 {
     uint64_t *lost = view->scratch->taken;
@@ -122,6 +135,7 @@ static void look_at(const struct api_view *view, struct api_survey *survey, int 
         }
     }
     survey->stranded[node] = n_lost;
+    survey->last_resorts |= (uint64_t)(n_lost > 0 && have_last_resorts(view, lost, survey->lost_with[node])) << node;
 }
 
 static void skip_unused_slots(const struct api_view *view, struct api_survey *survey)
@@ -195,6 +209,7 @@ bool api_list_node_losses(const struct api_call *call, struct node_losses *ret)
             .keeps_quorum = standing_find_survivors(call->core, 1ull << node, call->now).has_quorum && !api_survivor_lacks_arbiter(call, node),
             .n_unheld = survey->stranded[node],
             .named_vips = survey->named[node],
+            .has_last_resort = has_bit(survey->last_resorts, node),
             .unready = get_unready_successor(call->table, survey, node),
         };
         find_lost_service(call, &loss);
@@ -214,6 +229,9 @@ static struct value *make_loss_row(const struct api_call *call, const struct nod
         value_say(call->arena, names, "%s", call->table->vips[*slot].name);
     }
     struct value *row = value_row(call->arena, "node %s, quorum %d, unheld %u, vips %p", call->table->nodes[loss->node].name, loss->keeps_quorum, loss->n_unheld, names);
+    if (loss->has_last_resort) {
+        value_put_bool(call->arena, row, "last_resort", true);
+    }
     if (loss->service != NULL) {
         value_fill(call->arena, row, "service %s", loss->service->name);
     }

@@ -13,6 +13,7 @@ struct node_loss
     bool keeps_quorum;
     uint32_t n_unheld;             /* the VIPs that would have no node */
     const uint16_t *named_vips;    /* the slots of the first API_SURVEY_NAMED of these */
+    bool has_last_resort;          /* All of these are stateless, and would go to an unhealthy node. */
     const struct service *service; /* a service that would have no backend, or NULL */
     /* The node on which that service's backends fail. It is SLOT_NONE if they run on the lost node. */
     int standby;

@@ -16,6 +16,7 @@ struct risk
     uint64_t nodes;                /* the nodes that must not fail */
     bool keeps_quorum;             /* None of these failures would end the quorum. */
     const struct vip *vip;         /* the first VIP that would have no node, or NULL */
+    bool has_last_resort;          /* That VIP would go to an unhealthy node. */
     const struct service *service; /* a service that would have no backend, or NULL */
     int standby;                   /* as in struct node_loss, for that service */
 };
@@ -29,6 +30,7 @@ static struct risk summarise_losses(const struct api_call *call, const struct no
         risk.keeps_quorum &= loss->keeps_quorum;
         if (risk.vip == NULL && loss->n_unheld > 0) {
             risk.vip = &call->table->vips[loss->named_vips[0]];
+            risk.has_last_resort = loss->has_last_resort;
         }
         if (loss->service != NULL) {
             risk.service = loss->service;
@@ -144,7 +146,8 @@ static const char *describe_risk(const struct api_call *call, const struct risk 
     if (!risk->keeps_quorum) {
         return effect;
     }
-    return api_format(call, "%s: no other node can hold %s", effect, risk->vip->name);
+    return api_format(call, "%s: no other %snode can hold %s", effect,
+                      risk->has_last_resort ? "healthy " : "", risk->vip->name);
 }
 
 static const char *describe_risk_to_service(const struct api_call *call, const struct risk *risk)

@@ -238,7 +238,8 @@ static void print_effect_of_node_failure(struct cli *cli, const struct vipd_valu
         say(cli, "service %s has no working backend\n", service);
         return;
     }
-    say(cli, "no node can hold %s%s\n", JOIN(listed_vips), is_list_truncated ? ", ..." : "");
+    const char *holder = get_bool(loss, "last_resort") ? "only an unhealthy node" : "no node";
+    say(cli, "%s can hold %s%s\n", holder, JOIN(listed_vips), is_list_truncated ? ", ..." : "");
     if (is_list_truncated) {
         say(cli, "  (%ju VIPs: vipctl plan --fail %s)\n", n_unheld, node);
     }

@@ -107,7 +107,7 @@ function describeScopeOfRedundancy({ vips, problems }) {
 }
 
 /* Returns what the failure of one node would cost, in the words of `vipctl status`. */
-function describeLoss(status, { node, quorum, unheld, vips, service, standby, unready }) {
+function describeLoss(status, { node, quorum, unheld, vips, service, standby, unready, last_resort }) {
   if (!quorum && !status.all_stateless) {
     const lostVips = status.has_stateless ? "exclusive VIPs" : "VIPs";
     return status.pair
@@ -116,7 +116,8 @@ function describeLoss(status, { node, quorum, unheld, vips, service, standby, un
   }
   if (unheld > 0) {
     const more = unheld > vips.length ? ` and ${unheld - vips.length} more` : "";
-    return `If ${node} fails, no node can hold ${vips.join(", ")}${more}.`;
+    const holder = last_resort ? "only an unhealthy node" : "no node";
+    return `If ${node} fails, ${holder} can hold ${vips.join(", ")}${more}.`;
   }
   if (!service) {
     const port = `${unready.port}/${unready.protocol}`;

@@ -673,6 +673,19 @@ static void test_dead_port_of_a_vip_with_a_check_pages_within_ten_seconds(void *
     assert_matches(receive_after(*state, "wait 2s", &first), "critical firing: *");
 }
 
+static void test_status_knows_of_the_last_resort_of_a_stateless_vip(void **state)
+{
+    struct story *story = *state;
+
+    story_tell(story, "fail_check ab");
+    report_assert_value("status", report_ask(story, "status"),
+                        (const char *[]){"node=c quorum=true unheld=1", "!last_resort", NULL});
+    story->cluster->table->vips[story_find_web(story)].settings.stateless = true;
+    story_tell(story, "limit bc web");
+    report_assert_value("status", report_ask(story, "status"),
+                        (const char *[]){"node=c quorum=true unheld=1 *last_resort=true", NULL});
+}
+
 #define STORY_TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -701,6 +714,7 @@ int main(void)
         STORY_TEST(test_metric_counts_problems_whatever_is_sent),
         STORY_TEST(test_late_report_does_not_finish_the_next_message),
         STORY_TEST(test_alerts_outlast_a_snapshot),
+        STORY_TEST(test_status_knows_of_the_last_resort_of_a_stateless_vip),
         STORY_TEST(test_dead_port_of_a_vip_with_a_check_pages_within_ten_seconds),
         STORY_TEST(test_gap_in_the_lease_of_a_new_process_is_no_problem_at_first),
         STORY_TEST(test_role_that_returns_just_before_a_resume_begins_no_alert),
