@@ -612,7 +612,7 @@ struct value *api_run_doctor(const struct api_call *call)
     }
     api_append_finding_rows(call, problems, rows);
     api_append_finding_rows(call, api_take_findings(&looking, true), rows);
-    struct value *result = value_row(call->arena, "healthy %d, node %s", healthy, asked);
+    struct value *result = value_row(call->arena, "healthy %d, node %s, rows %p", healthy, asked, rows);
     api_put_outage_summary(call, result);
-    return value_fill(call->arena, result, "rows %p", rows);
+    return result;
 }
