@@ -15,7 +15,7 @@ from reported import has_logged
 from rtnl_lock import hold_rtnl_lock
 from service_probes import read_metric
 from stories import cut_power
-from waits import stays
+from waits import eventually, stays
 from witness import compiled
 
 WAIT_S = 30
@@ -166,14 +166,19 @@ def test_waiting_clients_are_reset_when_the_owners_own_resets_are_lost(cluster, 
 
     # The VIP has no owner for a while: nothing that a sends reaches the clients, and both nodes fail a check.
     may_hold = cluster.folder / "may-hold"
+    may_hold.touch()  # A check that has never passed would release nothing.
     b.vipctl("check", "add", "gate", "--file", may_hold, "--all-failed", "release", "--every", "200ms", "--rise", "1")
-    a.carry(False)
     b.vipctl("vip", "set", VIP4, "--require", "gate", "--force")
+    eventually(lambda: b.rows("check", "list")[0]["nodes"]["a"], "passes")
+    b.vipctl("drain", "b", "--force")  # The VIP must not go to a node that notices the failure later.
+    a.carry(False)
+    may_hold.unlink()
     wait_until(lambda: not a.has(VIP4), "a has released the VIP")
     assert a.exec("ss", "-Htn", "src", VIP4).stdout == "" and count_ended(clients) == 0
     b.restart()  # The new process learns only what a has kept after its sockets were gone.
     wait_until_learned(b, len(clients))
     b.vipctl("drain", "a", "--force")
+    b.vipctl("undrain", "b")
     may_hold.touch()
     wait_until_reset(clients)
 
