@@ -169,7 +169,8 @@ def convert_option_value(text, key):
     if key in ("prefer", "hooks"):
         pairs = (item.split("=") for item in text.split(","))
         return {name: int(value) if value.isdigit() else value for name, value in pairs}
-    if key in ("nodes", "apart-from", "require", "track", "route", "rule", "community", "vips", "ports", "to", "backup", "allow"):
+    if key in ("nodes", "apart-from", "require", "track", "route", "rule", "community", "vips", "ports", "to", "backup", "allow",
+               "ignore-ports"):
         return text.split(",")
     if key == "unit" and "," in text:
         return text.split(",")

@@ -27,7 +27,7 @@ static struct
     struct vip_spec specs[VIPS_MAX];
     struct conflict_item items[CONFLICTS_MAX];
     struct reached_item reached[REACHED_MAX];
-    struct port_update ports[PORT_UPDATES_MAX];
+    struct port_update ports[3]; /* Each byte of a sample is damaged in turn, so a full command would take minutes. */
     uint16_t slots[3];
 } mem;
 
@@ -341,9 +341,9 @@ static struct command sample(enum command_type type)
         command.unbar.id = UINT64_MAX;
         break;
     case COMMAND_PORTS:
-        command.ports = (struct ports_command){NODES_MAX - 1, UINT64_MAX, PORT_UPDATES_MAX, mem.ports};
+        command.ports = (struct ports_command){NODES_MAX - 1, UINT64_MAX, LENGTH(mem.ports), mem.ports};
         FOR_ALL(update, mem.ports) {
-            *update = (struct port_update){UINT64_MAX, VIPS_MAX - 1, UINT16_MAX, true, PORT_SIGNS_N - 1, PORT_FACTS_ALL, PORT_IMPACT_OUTAGE, true, true};
+            *update = (struct port_update){UINT64_MAX, VIPS_MAX - 1, UINT16_MAX, true, PORT_SIGNS_N - 1, PORT_FACTS_ALL, PORT_IMPACT_OUTAGE, true, true, true};
         }
         break;
     case COMMAND_UNDO:
