@@ -58,7 +58,7 @@ static const char *field(const struct vipd_value *row, const char *key, char buf
         char counts[TEXT_SIZE];
 
         if (phrase_for_clients(row, counts) == NULL) {
-            return "none at the node's own servers yet; vipctl service show counts those of services";
+            return "none yet, not counting those of services";
         }
         return text_format(buf, TEXT_SIZE, "%s in the last minute", counts);
     }
