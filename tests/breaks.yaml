@@ -7,3 +7,5 @@
   changelog: If a script removes a VIP's last role check, add `--force`
 - pattern: 'exit 3 instead of 0 .*(would close ports|would get the address|would no longer answer)'
   changelog: If a script closes a port that clients use
+- pattern: 'history\[\d+\]\.vips was \d+, is \['
+  changelog: An outage's `vips` is an array of names
