@@ -58,5 +58,9 @@ static struct value *list_ports(const struct api_call *call, int slot)
 
 void api_put_clients(const struct api_call *call, struct value *row, int slot, bool is_held)
 {
+    if (!is_held && call->table->vips[slot].owner != SLOT_NONE) {
+        value_put(call->arena, row, "clients", value_array(call->arena));
+        return;
+    }
     value_put(call->arena, row, "clients", is_held ? list_ports(call, slot) : value_nil(call->arena));
 }

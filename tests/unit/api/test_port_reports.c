@@ -156,7 +156,7 @@ static void counts_are_shown_only_for_open_ports_of_a_held_vip(void **state)
     assert_int_equal(set(story.bench, "web", "ports*", "443", NULL), CONTROL_DONE);
     assert_int_equal(value_get(report_ask(&story, "vip.show name web"), "clients")->n, 0);
     story_tell(&story, "limit c web; kill c");
-    assert_true(value_is(value_get(report_ask(&story, "vip.show name web"), "clients"), VALUE_NIL));
+    assert_null(value_first(value_get(report_ask(&story, "vip.show name web"), "clients")));
     story_close(&story);
 }
 
