@@ -7,5 +7,5 @@
   changelog: If a script removes a VIP's last role check, add `--force`
 - pattern: 'exit 3 instead of 0 .*(would close ports|would get the address|would no longer answer)'
   changelog: If a script closes a port that clients use
-- pattern: 'history\[\d+\]\.vips was \d+, is \['
+- pattern: ['history\[\d+\]\.vips was \d+, is \[', '<outage>\.vips was number and is array']
   changelog: An outage's `vips` is an array of names
