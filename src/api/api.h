@@ -18,7 +18,6 @@
  *
  * operation.c has a row for each operation. Their arguments and results: docs/design/control-protocol.md. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "api/cluster/metrics.h"
@@ -230,7 +229,7 @@ void api_pack_note(const struct api_note *note, void **ret, uint32_t *ret_len);
 bool api_has_document(const char *op);
 #define API_SOURCE_SIZE 256 /* of a document's name */
 /* Its text, which the caller frees, and name: 0; API_ANSWERED: *ret_reply is the refusal. */
-NODISCARD int api_document_text(const struct api_view *view, const struct control_request *request,
+[[nodiscard]] int api_document_text(const struct api_view *view, const struct control_request *request,
                                 struct value_arena *arena, char **ret, size_t *ret_len,
                                 char ret_name[API_SOURCE_SIZE], struct control_reply *ret_reply);
 
@@ -264,7 +263,7 @@ uint32_t api_events_ms(const struct control_request *request);
 /* "vip.announce", at any node: 0, and *ret_vip is to be announced here, now; API_ELSEWHERE: *ret_node is the id of the node that
  * can; API_ANSWERED: *ret_reply is the refusal. `asked`: another node took this one for the holder, so it is not passed on. */
 #define API_ELSEWHERE 2
-NODISCARD int api_announce(const struct api_view *view, const struct control_request *request, bool asked,
+[[nodiscard]] int api_announce(const struct api_view *view, const struct control_request *request, bool asked,
                            struct value_arena *arena, uint16_t *ret_vip, uint64_t *ret_node,
                            struct control_reply *ret_reply);
 /* The answer, once it was announced, or, not `done`, was left to the burst that goes on. */
@@ -274,12 +273,12 @@ void api_announced(const struct api_view *view, const struct control_request *re
 /* Turn a change into a command: 0; its arrays are the scratch's, until the next call. `who` goes into the history,
  * e.g. "uid 0 on a"; it is cut at WHO_SIZE. API_ANSWERED: *ret_reply is the answer, and there is nothing to propose:
  * a refusal, or what is so already, or what this very request (by its id) did before. */
-NODISCARD int api_command(const struct api_view *view, const struct control_request *request, const char *who,
+[[nodiscard]] int api_command(const struct api_view *view, const struct control_request *request, const char *who,
                           struct value_arena *arena, struct command *ret, struct control_reply *ret_reply);
 
 /* "leader.transfer": 0 with the id of the voter to hand over to, 0 = whom the leader chooses (then ACT_TRANSFER's way, and
  * api_outcome() once it is on its way); API_ANSWERED with the refusal. */
-NODISCARD int api_transfer(const struct api_view *view, const struct control_request *request,
+[[nodiscard]] int api_transfer(const struct api_view *view, const struct control_request *request,
                            struct value_arena *arena, uint64_t *ret_id, struct control_reply *ret_reply);
 
 /* The reply to a change, from what became of it (ACT_REPLY, or table_apply() of its entry); `view` is taken after it was applied. */

@@ -32,9 +32,9 @@ struct endpoint
 /* Each parses the whole of text; 0, or -EINVAL with *ret untouched. prefix_parse takes "ADDR/LEN" or "ADDR" (then a
  * host prefix: 32 or 128, and *ret_explicit, if not NULL, is false). endpoint_parse takes "A.B.C.D:PORT" or
  * "[v6]:PORT", port 1..65535. */
-NODISCARD int addr_parse(const char *text, struct addr *ret);
-NODISCARD int prefix_parse(const char *text, struct prefix *ret, bool *ret_explicit);
-NODISCARD int endpoint_parse(const char *text, struct endpoint *ret);
+[[nodiscard]] int addr_parse(const char *text, struct addr *ret);
+[[nodiscard]] int prefix_parse(const char *text, struct prefix *ret, bool *ret_explicit);
+[[nodiscard]] int endpoint_parse(const char *text, struct endpoint *ret);
 
 /* What was meant by an IPv6 address and a port without brackets, "2001:db8::1:7400": ret is "[2001:db8::1]:7400". NULL: the last group may
  * as well belong to the address, or it is something else. */

@@ -3,7 +3,6 @@
 #include "base/addr_error.h"
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
 

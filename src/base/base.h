@@ -8,15 +8,13 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <stdarg.h>
-#include <stdbool.h>
+#include <stdckdint.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* NODISCARD marks a function whose result the caller must check. By convention a function returns 0, a
- * negative errno, or a positive result that its header describes. */
-#define NODISCARD __attribute__((warn_unused_result))
 #define PRINTF(fmt, args) __attribute__((format(printf, fmt, args)))
 
 /* When a variable with this attribute goes out of scope, function(&variable) is called. */
@@ -30,7 +28,7 @@
 
 /* TEXT_PRINT() and TEXT_COPY() write a string into an array of char, and truncate what does not fit. */
 #define TEXT_PRINT(array, ...) snprintf(array, sizeof(array), __VA_ARGS__)
-#define TEXT_COPY(array, text) text_copy(array, LENGTH(array), text)
+#define TEXT_COPY(array, text) text_copy(array, countof(array), text)
 
 /* Copies `text` into the `size` bytes at `to`, always with a NUL. Returns false if the copy is truncated. */
 static inline bool text_copy(char *to, size_t size, const char *text)
@@ -61,15 +59,13 @@ static inline bool streq(const char *a, const char *b)
     return strcmp(a, b) == 0;
 }
 
-#define LENGTH(array) (sizeof(array) / sizeof((array)[0]))
-
 /* FOR_FIRST() declares the pointer `item` and moves it over the first `n` elements of an array; `n` is
  * evaluated in every iteration. FOR_ALL() does that for the whole array. */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `item` is a declarator. */
 #define FOR_FIRST(item, array, n)                                                                            \
     for (typeof((array)[0]) *item = (array); item - (array) < (ptrdiff_t)(n); item++)
 /* NOLINTEND(bugprone-macro-parentheses) */
-#define FOR_ALL(item, array) FOR_FIRST(item, array, LENGTH(array))
+#define FOR_ALL(item, array) FOR_FIRST(item, array, countof(array))
 
 /* FOR_BITS() declares the int `slot` and sets it to the index of each bit that is set in the 64-bit `set`,
  * lowest first. `set` is evaluated once. */

@@ -24,6 +24,6 @@ void base64_url_encode(const uint8_t *bytes, size_t len, char *ret);
  * in *ret_len. Returns 0, -EINVAL if `text` is not in exactly the form that base64_url_encode() writes, or
  * -ENOBUFS if the result does not fit. After an error, `ret` may hold a part of the result.
  */
-NODISCARD int base64_url_decode(const char *text, uint8_t *ret, size_t size, size_t *ret_len);
+[[nodiscard]] int base64_url_decode(const char *text, uint8_t *ret, size_t size, size_t *ret_len);
 
 #endif

@@ -4,8 +4,6 @@
 /* Names everything that vipd creates in its data directory. The daemon and `vipctl reset` share this list, so
  * a new file needs a name here and a row in DATA_FILES. */
 
-#include <stdbool.h>
-
 #define DATA_FILE_DATABASE "vipd.db"
 #define DATA_FILE_WAL DATA_FILE_DATABASE "-wal"
 #define DATA_FILE_WAL_INDEX DATA_FILE_DATABASE "-shm"

@@ -3,7 +3,6 @@
 
 /* Parses durations as people and other programs write them: "1.5s", "2 min", "1h30m", "500 msec". */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Parses a duration into milliseconds. Returns false, and leaves *ret_ms unchanged, if the text is malformed,

@@ -146,7 +146,7 @@ static const struct
     /** The file already exists, and vipctl does not overwrite it. */
     [ERROR_FILE_EXISTS] = {"file-exists", 7},
 };
-_Static_assert(N_CAUSES == ERROR_FILE_EXISTS + 1, "each cause has a row");
+static_assert(N_CAUSES == ERROR_FILE_EXISTS + 1, "each cause has a row");
 
 const char *error_cause_get_word(enum error_cause cause)
 {

@@ -3,7 +3,6 @@
 
 /* Blocking helpers that read and write whole files. A path that a user gives may also be a FIFO. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

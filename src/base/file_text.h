@@ -19,7 +19,7 @@ struct file_text
  * Returns 0, and then the caller calls file_text_clear(). Otherwise it returns a negative errno for
  * file_error(): -EILSEQ if the content is invalid UTF-16 or has a NUL, as UTF-16 without its mark does,
  * -ELIBACC if the C library lacks its converter, or -ENOMEM. */
-NODISCARD int file_text_decode(const void *content, size_t size, struct file_text *ret);
+[[nodiscard]] int file_text_decode(const void *content, size_t size, struct file_text *ret);
 
 /* Wipes and frees the converted text, which may be a secret. A zeroed struct may be cleared too. */
 void file_text_clear(struct file_text *text);

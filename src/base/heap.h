@@ -48,6 +48,6 @@ void *heap_alloc_array(size_t n, size_t size);
  * capacity is derived from `n`, so call this before every append. Returns false, and leaves the array
  * unchanged, if there is no memory. */
 #define HEAP_GROW(array, n) heap_grow_array(&(array), (size_t)(n), sizeof *(array))
-NODISCARD bool heap_grow_array(void *array, size_t n, size_t size);
+[[nodiscard]] bool heap_grow_array(void *array, size_t n, size_t size);
 
 #endif

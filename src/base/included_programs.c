@@ -13,7 +13,7 @@ const struct included_program INCLUDED_PROGRAMS[] = {
     {PURPOSE_ROLE, "postgresql", "role-postgresql"},
     {PURPOSE_ROLE, "redis", "role-redis"},
 };
-static_assert(LENGTH(INCLUDED_PROGRAMS) == INCLUDED_PROGRAMS_N);
+static_assert(countof(INCLUDED_PROGRAMS) == INCLUDED_PROGRAMS_N);
 
 const struct included_program *included_program_find(enum program_purpose purpose, const char *name)
 {

@@ -27,7 +27,7 @@ void log_init(const char *node, enum log_level level);
 
 /* From now on a thread writes what log_write() is given, and no caller waits for who takes it. It has the caller's priority. -errno: all
  * is as before. */
-NODISCARD int log_start(void);
+[[nodiscard]] int log_start(void);
 
 /* Before the process ends: waits a second for what is still to be written, and for the journal to read it. When no other thread writes. */
 void log_stop(void);

@@ -244,7 +244,7 @@ static const struct metric METRICS[] = {
         "acknowledgement (a tickle ACK) to trigger that reset."},
 };
 /* clang-format on */
-_Static_assert(LENGTH(METRICS) == METRICS_N, "each metric has a row");
+static_assert(countof(METRICS) == METRICS_N, "each metric has a row");
 
 const struct metric *metric_get(enum metric_id id)
 {

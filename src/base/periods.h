@@ -4,7 +4,6 @@
 /* A set of times, which is kept as a few periods. A set that would need more periods loses its smallest
  * detail. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define PERIODS_MAX 8

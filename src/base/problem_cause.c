@@ -308,7 +308,7 @@ static const struct problem_cause_row CAUSES[] = {
     [PROBLEM_OTHER] = {"other", NULL, WARNING(120)},
 };
 /* clang-format on */
-_Static_assert(LENGTH(CAUSES) == PROBLEM_CAUSES_N, "each cause has a row");
+static_assert(countof(CAUSES) == PROBLEM_CAUSES_N, "each cause has a row");
 
 const struct problem_cause_row *problem_cause_get_row(enum problem_cause cause)
 {

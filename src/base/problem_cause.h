@@ -3,7 +3,6 @@
 
 /* The stable codes in the key `cause` of findings and of BGP sessions. Scripts rely on them. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/severity.h"

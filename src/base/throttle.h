@@ -3,7 +3,6 @@
 
 /* At most so many of a thing in a window of time, and a count of the rest. Zero-initialised = nothing seen yet. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct throttle

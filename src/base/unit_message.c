@@ -54,7 +54,7 @@ bool unit_name_has_type(const char *name)
     if (suffix == NULL) {
         return false;
     }
-    for (size_t i = 0; i < LENGTH(SUFFIXES); i++) {
+    for (size_t i = 0; i < countof(SUFFIXES); i++) {
         if (streq(suffix, SUFFIXES[i])) {
             return true;
         }

@@ -7,7 +7,6 @@
  * The decoder is vipd's own. libvipd links no library but libc, and the decoders of libc depend on the
  * locale or open files, which the validation of log entries in table/ must not. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,7 +12,7 @@ static const enum vipd_attribute_kind PUBLIC_KINDS[] = {
     [FORM_FAILBACK] = VIPD_ATTRIBUTE_FAILBACK, [FORM_NUMBER] = VIPD_ATTRIBUTE_NUMBER,
     [FORM_TIME] = VIPD_ATTRIBUTE_TIME,         [FORM_STRINGS] = VIPD_ATTRIBUTE_STRINGS,
 };
-_Static_assert(LENGTH(PUBLIC_KINDS) == ATTRIBUTE_FORMS_N, "each form has a public kind");
+static_assert(countof(PUBLIC_KINDS) == ATTRIBUTE_FORMS_N, "each form has a public kind");
 
 /*
  * Converts the row at `index` of an internal attribute table to the description that the client library's

@@ -40,18 +40,18 @@ uint64_t exchange_now_ms(void);
 void exchange_pause(uint32_t ms);
 
 /* -errno as vipd_client_open(). Nothing to do when connected. */
-NODISCARD int exchange_connect(struct vipd_client *client);
+[[nodiscard]] int exchange_connect(struct vipd_client *client);
 /* Whether that failed for so long that the daemon is not just being restarted. */
 bool exchange_is_gone(const struct vipd_client *client);
 void exchange_close(struct vipd_client *client);
 
 /* A frame out, and the frame that answers in, until `deadline_ms`; *ret is its body, which the caller frees. -ETIMEDOUT; -ECONNRESET: the
  * connection ended before the answer; -EPROTO: too long an answer; -ENOMEM. After any failure the connection is closed. */
-NODISCARD int exchange_send(struct vipd_client *client, const void *frame, size_t len, uint64_t deadline_ms);
-NODISCARD int exchange_receive(struct vipd_client *client, uint64_t deadline_ms, void **ret, size_t *ret_len);
+[[nodiscard]] int exchange_send(struct vipd_client *client, const void *frame, size_t len, uint64_t deadline_ms);
+[[nodiscard]] int exchange_receive(struct vipd_client *client, uint64_t deadline_ms, void **ret, size_t *ret_len);
 /* Likewise the answer to the first of two frames that were sent. The daemon reads the second one once it has written this answer, so after any
  * failure but -EINPROGRESS it never reads that. */
-NODISCARD int exchange_first(struct vipd_client *client, uint64_t deadline_ms, void **ret, size_t *ret_len);
+[[nodiscard]] int exchange_first(struct vipd_client *client, uint64_t deadline_ms, void **ret, size_t *ret_len);
 
 #define ASK_PAUSE_MS 50 /* between two tries */
 #define ASK_GONE_S 10   /* no daemon has run for so long: it is not waited for any more */
@@ -70,9 +70,9 @@ struct asking
 /* A reply of our own. */
 void ask_say(struct vipd_reply *reply, enum error_cause cause, const char *hint, const char *text);
 /* 0 with a reply, which may be one of our own; -errno. */
-NODISCARD int ask(const struct asking *asking, const struct control_request *request);
+[[nodiscard]] int ask(const struct asking *asking, const struct control_request *request);
 
 /* Follows a change that was committed, by what its reply names, and completes that reply. */
-NODISCARD int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_timeout);
+[[nodiscard]] int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_timeout);
 
 #endif

@@ -239,12 +239,12 @@ const char *vipd_version(void)
     return VIPD_VERSION;
 }
 
-_Static_assert((int)VIPD_NIL == (int)VALUE_NIL && (int)VIPD_BOOL == (int)VALUE_BOOL &&
+static_assert((int)VIPD_NIL == (int)VALUE_NIL && (int)VIPD_BOOL == (int)VALUE_BOOL &&
                    (int)VIPD_INT == (int)VALUE_INT && (int)VIPD_UINT == (int)VALUE_UINT &&
                    (int)VIPD_TEXT == (int)VALUE_STRING && (int)VIPD_ARRAY == (int)VALUE_ARRAY &&
                    (int)VIPD_MAP == (int)VALUE_MAP,
                "the public types are the wire's");
-_Static_assert((int)VIPD_DONE == (int)CONTROL_DONE && (int)VIPD_FAILED == (int)CONTROL_FAILED &&
+static_assert((int)VIPD_DONE == (int)CONTROL_DONE && (int)VIPD_FAILED == (int)CONTROL_FAILED &&
                    (int)VIPD_USAGE == (int)CONTROL_USAGE && (int)VIPD_UNSAFE == (int)CONTROL_UNSAFE &&
                    (int)VIPD_NO_QUORUM == (int)CONTROL_NO_QUORUM && (int)VIPD_TIMEOUT == (int)CONTROL_TIMEOUT &&
                    (int)VIPD_NOT_FOUND == (int)CONTROL_NOT_FOUND && (int)VIPD_CONFLICT == (int)CONTROL_CONFLICT,

@@ -55,7 +55,7 @@ const char *context_find_interface_with_address(const struct context *context, c
     return entry ? mirror_name(cache, entry->ifindex) : "";
 }
 
-_Noreturn void daemon_exit_without_memory(void)
+[[noreturn]] void daemon_exit_without_memory(void)
 {
     log_write(LOG_FATAL, "what=\"out of memory\"");
     log_stop();

@@ -11,7 +11,6 @@
  * the event loop.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 
@@ -185,7 +184,7 @@ const char *context_find_interface_with_address(const struct context *context, c
         if ((node)->id != (context)->self)
 
 /* Logs that memory is short, and exits. Use it only during startup, when the node holds no VIP. */
-_Noreturn void daemon_exit_without_memory(void);
+[[noreturn]] void daemon_exit_without_memory(void);
 
 /*
  * Allocates zeroed memory for a module. Pages that are never touched use no RAM. The caller frees the memory

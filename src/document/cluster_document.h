@@ -75,8 +75,8 @@ struct cluster_document
 };
 
 /* These: 0, or a negative errno with the message in config.error, its cause and hint. */
-NODISCARD int cluster_read(struct cluster_reader *reader);
-NODISCARD int cluster_judge(struct cluster_reader *reader);
+[[nodiscard]] int cluster_read(struct cluster_reader *reader);
+[[nodiscard]] int cluster_judge(struct cluster_reader *reader);
 
 /* One object of a map, which may be what a request gives: then reader->into is NULL. What the map leaves out stays as it is. `into`: a struct given_vip (one to
  * be changed has its address; `set` becomes which attributes were given), check_spec, service, receiver, cluster_settings. */

@@ -25,7 +25,7 @@ static const struct document_kind_row KINDS[] = {
                         cluster_settle_service, NULL},
     [OBJECT_NOTIFICATION] = {cluster_read_receiver, "{mail: ops@example.com},", cluster_settle_url, NULL},
 };
-_Static_assert(LENGTH(KINDS) == OBJECT_PLAIN_KINDS_N, "each plain kind has a row");
+static_assert(countof(KINDS) == OBJECT_PLAIN_KINDS_N, "each plain kind has a row");
 
 cluster_reads *cluster_get_object_reader(enum object_kind kind)
 {

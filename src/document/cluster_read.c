@@ -521,5 +521,5 @@ int cluster_read(struct cluster_reader *reader)
             return err;
         }
     }
-    return config_read_map(config, root, KEYS, LENGTH(KEYS), into, NULL);
+    return config_read_map(config, root, KEYS, countof(KEYS), into, NULL);
 }

@@ -21,7 +21,7 @@ int cluster_refuse_both(struct config_reader *reader, const struct document_node
 
 /* Reconciles the options of a health check with its kind, after `map` has been read. It clears an option that `map` gives as `none`, or that the
  * kind does not have. It refuses a map that sets an option for another kind, or both `ca` and `insecure`. */
-NODISCARD int cluster_settle_check_options(struct config_reader *reader, const struct document_node *map, struct check_spec *spec);
+[[nodiscard]] int cluster_settle_check_options(struct config_reader *reader, const struct document_node *map, struct check_spec *spec);
 
 /* Sets `*leads_nowhere`, which is the attribute `all-failed` of a check or a service, to its default if `map`
  * changes the attribute `role` without giving it. A role check that passes nowhere leads nowhere by default. */
@@ -29,16 +29,16 @@ void cluster_settle_all_failed(const struct document_node *map, bool had_role, b
 
 /* An item of a section: its name into name[NAME_SIZE], where that is not NULL, and a map; one with nothing behind its name is an empty one. `what` it
  * is, with an example. */
-NODISCARD int cluster_read_item(struct config_reader *reader, const struct document_node *item, const char *what, const char *example, char *name);
+[[nodiscard]] int cluster_read_item(struct config_reader *reader, const struct document_node *item, const char *what, const char *example, char *name);
 
 /* The slot of a VIP, by its name or address: of this document where that has VIPs, else of the table. */
-NODISCARD int cluster_read_vip_name(struct cluster_reader *reader, const struct document_node *at, struct service_vip *ret);
+[[nodiscard]] int cluster_read_vip_name(struct cluster_reader *reader, const struct document_node *at, struct service_vip *ret);
 
 /* `apart-from` of a VIP's map, once all VIPs are known; `self` is its own slot, or SLOT_NONE. */
-NODISCARD int cluster_settle_apart(struct cluster_reader *reader, const struct document_node *map, struct vip_spec *spec, int self);
+[[nodiscard]] int cluster_settle_apart(struct cluster_reader *reader, const struct document_node *map, struct vip_spec *spec, int self);
 
 /* Refuses an object of a document whose name is that of a managed object. */
-NODISCARD int cluster_refuse_managed_name(struct cluster_reader *reader, enum object_kind kind, const struct document_node *item, const char *name);
+[[nodiscard]] int cluster_refuse_managed_name(struct cluster_reader *reader, enum object_kind kind, const struct document_node *item, const char *name);
 
 /* Adds a cause and advice to the error `err`, which is about the managed object in `slot`. Returns `err`. */
 int cluster_hint_at_manager(struct cluster_reader *reader, enum error_cause cause, int err, enum object_kind kind, int slot);
@@ -47,7 +47,7 @@ int cluster_hint_at_manager(struct cluster_reader *reader, enum error_cause caus
 int cluster_parse_section(struct config_reader *config, const struct document_node *value, void *field);
 
 /* Lists what that section changes, once the VIPs have their slots. */
-NODISCARD int cluster_compare_section(struct cluster_reader *reader, enum object_kind kind);
+[[nodiscard]] int cluster_compare_section(struct cluster_reader *reader, enum object_kind kind);
 
 /* The functions of the rows in cluster_objects.c. */
 int cluster_refuse_required_check(struct cluster_reader *reader, int check);
@@ -55,6 +55,6 @@ int cluster_settle_service(struct cluster_reader *reader, struct wanted_object *
 int cluster_settle_url(struct cluster_reader *reader, struct wanted_object *wanted);
 
 /* Refuses a document that deletes a VIP of a service which it leaves as it is. */
-NODISCARD int cluster_refuse_deletion_of_service_vips(struct cluster_reader *reader);
+[[nodiscard]] int cluster_refuse_deletion_of_service_vips(struct cluster_reader *reader);
 
 #endif

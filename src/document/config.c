@@ -9,7 +9,7 @@
 #include "base/near.h"
 #include "table/timing.h"
 
-_Static_assert(CONFIG_ERROR_SIZE == DOCUMENT_ERROR_SIZE, "an error of the document is an error of the configuration");
+static_assert(CONFIG_ERROR_SIZE == DOCUMENT_ERROR_SIZE, "an error of the document is an error of the configuration");
 
 enum config_key_index
 {
@@ -35,7 +35,7 @@ enum config_key_index
     CONFIG_KEY_INDEX_END,
 };
 
-_Static_assert(CONFIG_KEY_INDEX_END == CONFIG_KEYS_N, "CONFIG_KEYS has one row for each index");
+static_assert(CONFIG_KEY_INDEX_END == CONFIG_KEYS_N, "CONFIG_KEYS has one row for each index");
 
 #define FIELD(field) offsetof(struct config, field)
 #define WHOLE 0 /* the parser writes more than one field of struct config */

@@ -102,14 +102,14 @@ struct config
 /* Read the file at path, and the key file that it names. 0; or -errno, *ret untouched, with one line in error for a
  * person: "file:line:column: message", or "cannot read FILE: why". -EINVAL: the text; -EFBIG: a limit; others as
  * open(2) and read(2). */
-NODISCARD int config_load(const char *path, struct config *ret, char error[CONFIG_ERROR_SIZE]);
+[[nodiscard]] int config_load(const char *path, struct config *ret, char error[CONFIG_ERROR_SIZE]);
 
 /* The same for `size` bytes that are called name in messages, and that need not name a key file. */
-NODISCARD int config_parse(const char *name, const void *bytes, size_t size, struct config *ret,
+[[nodiscard]] int config_parse(const char *name, const void *bytes, size_t size, struct config *ret,
     char error[CONFIG_ERROR_SIZE]);
 
 /* Read a key file again. As config_load(), without a place in the error; erase *ret after use. */
-NODISCARD int config_load_keys(const char *path, struct config_keys *ret, char error[CONFIG_ERROR_SIZE]);
+[[nodiscard]] int config_load_keys(const char *path, struct config_keys *ret, char error[CONFIG_ERROR_SIZE]);
 
 /* What the founding nodes must agree on: FNV-1a of cluster, peers and timing. Comments, order of keys, notation of
  * addresses and durations make no difference. */

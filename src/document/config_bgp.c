@@ -131,7 +131,7 @@ static int parse_neighbor_map(struct config_reader *reader, const struct documen
          "a list, like [ipv4, ipv6]", "the address families that the session carries", NULL},
     };
 
-    int err = config_read_map(reader, map, NEIGHBOR_KEYS, LENGTH(NEIGHBOR_KEYS), neighbor, NULL);
+    int err = config_read_map(reader, map, NEIGHBOR_KEYS, countof(NEIGHBOR_KEYS), neighbor, NULL);
     if (err != 0) {
         return err;
     }
@@ -261,7 +261,7 @@ int config_parse_bgp(struct config_reader *reader, const struct document_node *v
     };
     const struct config_bgp *bgp = field;
 
-    int err = config_read_map(reader, value, BGP_KEYS, LENGTH(BGP_KEYS), field, NULL);
+    int err = config_read_map(reader, value, BGP_KEYS, countof(BGP_KEYS), field, NULL);
     if (err != 0) {
         return err;
     }

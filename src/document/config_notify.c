@@ -108,5 +108,5 @@ static const struct config_key NOTIFY_KEYS[] = {
 
 int config_parse_notify(struct config_reader *reader, const struct document_node *value, void *field)
 {
-    return config_read_map(reader, value, NOTIFY_KEYS, LENGTH(NOTIFY_KEYS), field, NULL);
+    return config_read_map(reader, value, NOTIFY_KEYS, countof(NOTIFY_KEYS), field, NULL);
 }

@@ -12,10 +12,10 @@
 
 /* The map that a request gives for the object `name`, as a document has it, in the arena: truth values and numbers are texts, those of keys
  * that end in "_ms" with that unit. 0, or the refusal of what no document can have. */
-NODISCARD int config_given(struct config_reader *reader, struct value_arena *arena, const char *name, const struct value *map,
+[[nodiscard]] int config_given(struct config_reader *reader, struct value_arena *arena, const char *name, const struct value *map,
     const struct document_node **ret);
 
-_Static_assert(CONFIG_ERROR_SIZE == DOCUMENT_ERROR_SIZE, "a reader's message fits");
+static_assert(CONFIG_ERROR_SIZE == DOCUMENT_ERROR_SIZE, "a reader's message fits");
 
 #define CONFIG_KEYS_N 19
 extern const struct config_key CONFIG_KEYS[CONFIG_KEYS_N]; /* fields of struct config */

@@ -140,7 +140,7 @@ int config_parse_fence(struct config_reader *reader, const struct document_node 
         [CONFIG_FENCE_NFTABLES] = "nftables",
         [CONFIG_FENCE_ADDRESSES] = "addresses",
     };
-    int found = read_word(reader, value, "a type of packet fence", words, LENGTH(words));
+    int found = read_word(reader, value, "a type of packet fence", words, countof(words));
 
     if (found < 0) {
         return found;
@@ -152,8 +152,8 @@ int config_parse_fence(struct config_reader *reader, const struct document_node 
 int config_parse_log(struct config_reader *reader, const struct document_node *value, void *field)
 {
     static const char *const words[] = {"error", "warn", "note", "info", "debug", "trace"}; /* The last two mean the same. */
-    _Static_assert(LENGTH(words) == LOG_TRACE - LOG_ERROR + 2, "each log level has a word");
-    int found = read_word(reader, value, "a log level", words, LENGTH(words));
+    static_assert(countof(words) == LOG_TRACE - LOG_ERROR + 2, "each log level has a word");
+    int found = read_word(reader, value, "a log level", words, countof(words));
 
     if (found < 0) {
         return found;

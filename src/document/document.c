@@ -179,7 +179,7 @@ static int check_tag(struct reader *reader, const yaml_mark_t *mark, const yaml_
     if (tag == NULL) {
         return 0;
     }
-    for (size_t i = 0; i < LENGTH(CORE); i++) { /* they say what is there anyway */
+    for (size_t i = 0; i < countof(CORE); i++) { /* they say what is there anyway */
         if (streq((const char *)tag, CORE[i])) {
             return 0;
         }

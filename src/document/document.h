@@ -17,11 +17,11 @@
 /* Read the file at path (document_load) or `size` bytes that are called name in messages (document_parse). 0 with a new
  * document in *ret, which the caller frees; else error says why, *ret untouched: -EINVAL (the text), -EFBIG (a limit
  * above), -ENOMEM, or what open(2) and read(2) return. */
-NODISCARD int document_load(const char *path, struct document **ret, char error[DOCUMENT_ERROR_SIZE]);
-NODISCARD int document_parse(const char *name, const void *bytes, size_t size, struct document **ret,
+[[nodiscard]] int document_load(const char *path, struct document **ret, char error[DOCUMENT_ERROR_SIZE]);
+[[nodiscard]] int document_parse(const char *name, const void *bytes, size_t size, struct document **ret,
     char error[DOCUMENT_ERROR_SIZE]);
 /* The same, with a call of may_go_on(ud) after every few bytes. That function may sleep. If it returns false, the result is -ECANCELED. */
-NODISCARD int document_parse_slowly(const char *name, const void *bytes, size_t size, bool (*may_go_on)(void *ud), void *ud, struct document **ret,
+[[nodiscard]] int document_parse_slowly(const char *name, const void *bytes, size_t size, bool (*may_go_on)(void *ud), void *ud, struct document **ret,
     char error[DOCUMENT_ERROR_SIZE]);
 void document_free(struct document *document);
 

@@ -3,7 +3,6 @@
 
 /* The text of a document, before and while it is read: what is wrong with it in people's words, and what JSON has and YAML has not. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "document/document.h"

@@ -14,7 +14,7 @@
  *
  * Returns 0, or -EINVAL with a message in `ret_why` that reveals nothing of a key. The function wipes its own
  * copies of the keys; the caller wipes `text`. */
-NODISCARD int key_text_parse(const char *text, size_t len, struct config_keys *ret,
-                             char ret_why[KEY_TEXT_ERROR_SIZE]);
+[[nodiscard]] int key_text_parse(const char *text, size_t len, struct config_keys *ret,
+                                 char ret_why[KEY_TEXT_ERROR_SIZE]);
 
 #endif

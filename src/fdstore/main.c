@@ -38,7 +38,7 @@ static void serve_daemon(void)
     struct pollfd fds[] = {{.fd = FD_STORE_DAEMON_FD, .events = POLLIN},
                            {.fd = FD_STORE_LISTENER_FD, .events = POLLIN}};
 
-    while (poll(fds, LENGTH(fds), -1) > 0 && receive_from_daemon()) {
+    while (poll(fds, countof(fds), -1) > 0 && receive_from_daemon()) {
         if (fds[1].revents != 0) {
             int connection = accept(FD_STORE_LISTENER_FD, NULL, NULL);
             fd_close(&connection);

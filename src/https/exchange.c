@@ -12,7 +12,7 @@
 #define NOT_ACCEPTED "the certificate is not accepted (see --ca, --host and --insecure): "
 #define DEFAULT_PORT_SUFFIX ":443"
 
-_Static_assert(HTTP_READ_BYTES >= SSL3_RT_MAX_PLAIN_LENGTH, "a read leaves no bytes that poll() cannot see");
+static_assert(HTTP_READ_BYTES >= SSL3_RT_MAX_PLAIN_LENGTH, "a read leaves no bytes that poll() cannot see");
 
 enum exchange_stage
 {

@@ -123,10 +123,11 @@ void *arena_grow_array(struct arena *arena, void *array, size_t n, size_t size)
         return array;
     }
     size_t capacity = n == 0 ? ARRAY_FIRST_CAPACITY : 2 * n;
-    if (capacity > SIZE_MAX / size) {
+    size_t n_bytes;
+    if (ckd_mul(&n_bytes, capacity, size)) {
         abort();
     }
-    void *larger = arena_alloc(arena, capacity * size);
+    void *larger = arena_alloc(arena, n_bytes);
     if (n > 0) {
         memcpy(larger, array, n * size);
     }

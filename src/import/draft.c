@@ -55,9 +55,9 @@ const char *draft_sanitize_name(struct import *import, const char *text)
     return n > 0 ? name : "x";
 }
 
-_Static_assert(offsetof(struct draft_group, name) == 0 && offsetof(struct draft_check, name) == 0 &&
-                   offsetof(struct draft_service, name) == 0,
-               "is_name_in_use() reads the name from the start of a row");
+static_assert(offsetof(struct draft_group, name) == 0 && offsetof(struct draft_check, name) == 0 &&
+                  offsetof(struct draft_service, name) == 0,
+              "is_name_in_use() reads the name from the start of a row");
 
 static bool is_name_in_use(const char *name, const void *rows, size_t n, size_t size)
 {

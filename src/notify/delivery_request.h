@@ -12,7 +12,6 @@
  *     proxy http://proxy.example.com:3128  proxy for a webhook
  */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define DELIVERY_RECIPIENTS_MAX 64 /* maximum number of recipients of a mail */

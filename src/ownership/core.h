@@ -15,7 +15,6 @@
  * ACT_ADDR_ADD and ACT_ADDR_DEL are reported as EV_KERNEL before anything else is stepped (N3: one actuator, one thing
  * at a time), and those that there was no time for are forgotten: the core asks again; ACT_LEASE before any action behind it; when actions->more is set, step EV_CONTINUE soon. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/histogram.h"

@@ -3,7 +3,6 @@
 
 /* What core_step() is told. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "ownership/message.h"

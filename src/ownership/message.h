@@ -3,7 +3,6 @@
 
 /* The two datagrams of the ownership protocol, decoded. Nodes are named by id (never reused), not by slot. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "table/vip/early_move.h"

@@ -4,7 +4,6 @@
 /* Placement: which node should own each VIP. Pure; runs on the leader, and its result is a logged command with a
  * reason, so nodes of different versions cannot diverge. plan.c has the ladder of steps above the code. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/backoff.h"

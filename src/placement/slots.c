@@ -11,7 +11,7 @@
 #define TICKET_BITS 14
 #define TICKETS_N (1u << TICKET_BITS)
 #define LOG_FRACTION_BITS 24 /* the number of fractional bits in a fixed-point logarithm */
-_Static_assert(TICKETS_N >= SLOTS_N && TICKET_BITS <= 16, "each slot can have a ticket of its own");
+static_assert(TICKETS_N >= SLOTS_N && TICKET_BITS <= 16, "each slot can have a ticket of its own");
 
 /* These tables are the same for every service, and are computed on first use. */
 static uint16_t tickets[SLOTS_BACKENDS_MAX][SLOTS_N];

@@ -6,7 +6,6 @@
  * database's primary. The table stores the alarm that was last reported, so that each change causes one event
  * in the history, whichever node leads. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "table/limits.h"

@@ -4,7 +4,6 @@
 /* The author of a change is stored as two strings: `who`, such as "uid 0 on a", and the user behind sudo.
  * Format 7 has both in `who`, as in "uid 0 on a (alice)", and the history keeps such entries. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "table/limits.h"

@@ -4,7 +4,6 @@
 /* A takeover begins a new branch of the cluster's history. These functions decide which of two branches wins,
  * and what their nodes do when they meet (rule T4, and docs/design/returning-nodes.md). */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "table/epoch.h"

@@ -3,7 +3,6 @@
 
 /* The definition of a health check, for nodes and for the backends of a service alike. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

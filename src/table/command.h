@@ -4,7 +4,6 @@
 /* The commands of the log, in decoded form. Each names the state that it was decided on (L0). Arrays belong to the
  * caller (wire/command.h decodes them into a scratch area); strings are NUL-terminated within their arrays. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "table/limits.h"

@@ -7,8 +7,8 @@
 
 #include "table/attribute/attribute.h"
 
-_Static_assert(offsetof(struct vip_spec, texts) <= offsetof(struct compact_vip_spec, texts),
-               "the compact form has every member before the strings");
+static_assert(offsetof(struct vip_spec, texts) <= offsetof(struct compact_vip_spec, texts),
+              "the compact form has every member before the strings");
 
 bool vip_texts_are_empty(const struct vip_texts *texts)
 {

@@ -728,4 +728,4 @@ const struct condition_type CONDITION_TYPES[] = {
     },
 };
 /* clang-format on */
-_Static_assert(LENGTH(CONDITION_TYPES) == CONDITION_KINDS_N, "each kind of condition has a row");
+static_assert(countof(CONDITION_TYPES) == CONDITION_KINDS_N, "each kind of condition has a row");

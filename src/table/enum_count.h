@@ -19,7 +19,7 @@
             break;                                                                                           \
         }                                                                                                    \
     }                                                                                                        \
-    _Static_assert((first) < (last), "the range is not empty")
+    static_assert((first) < (last), "the range is not empty")
 
 /* Fails to compile unless the values of `enum tag` range from 0 to count - 1. */
 #define ASSERT_ENUM_COUNT(tag, count) ASSERT_ENUM_RANGE(tag, 0, (count)-1)

@@ -7,7 +7,6 @@
  * The epoch is the upper half of Raft's term. It consists of the number of takeovers, and of a rank that is
  * higher for a lower node id. Two nodes that take over independently therefore never use the same term. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define EPOCH_TERM_BITS 32

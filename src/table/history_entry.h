@@ -3,7 +3,6 @@
 
 /* An entry of the replicated history; table/history.h reads the events in it. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "table/limits.h"

@@ -1,7 +1,6 @@
 #ifndef VIPD_CORE_LINK_H
 #define VIPD_CORE_LINK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/addr.h"

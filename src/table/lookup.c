@@ -14,7 +14,7 @@
 
 #define MASK (TABLE_HASH - 1u)
 
-_Static_assert((TABLE_HASH & MASK) == 0 && TABLE_HASH >= 2 * VIPS_MAX, "an index is never nearly full");
+static_assert((TABLE_HASH & MASK) == 0 && TABLE_HASH >= 2 * VIPS_MAX, "an index is never nearly full");
 
 static uint32_t fold(uint64_t hash)
 {

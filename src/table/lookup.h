@@ -14,8 +14,8 @@ void lookup_remove_addr(struct table *table, int slot);
 
 /* In an array of structs that begin with their names: the slot of the first one with that name, or of the first that has none. SLOT_NONE. */
 int slot_named(const void *first, size_t n, size_t size, const char *name);
-#define SLOT_NAMED(array, name) ((name)[0] == '\0' ? SLOT_NONE : slot_named(array, LENGTH(array), sizeof *(array), name))
-#define SLOT_FREE(array) slot_named(array, LENGTH(array), sizeof *(array), "")
+#define SLOT_NAMED(array, name) ((name)[0] == '\0' ? SLOT_NONE : slot_named(array, countof(array), sizeof *(array), name))
+#define SLOT_FREE(array) slot_named(array, countof(array), sizeof *(array), "")
 
 /* The interface of that name; NULL: there is none. */
 const struct link *link_named(const struct link *links, unsigned n, const char *name);

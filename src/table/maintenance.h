@@ -11,7 +11,6 @@
  * runner's word that the command ended; all else is the leader's (ownership/leader/maintenance.c). A failure ends in `failed`, and
  * nothing goes on before a person says so. Applied by apply_maintenance.c, which is the one writer. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "table/enum_count.h"

@@ -14,7 +14,7 @@ const struct node_fault_type NODE_FAULT_TYPES[] = {
     {CONDITION_CANNOT_FORWARD_SERVICES, offsetof(struct node_faults, services), HISTORY_SERVICES_REFUSED,
      HISTORY_SERVICES_ACCEPTED},
 };
-_Static_assert(LENGTH(NODE_FAULT_TYPES) == NODE_FAULTS_N, "each member of struct node_faults has a row");
+static_assert(countof(NODE_FAULT_TYPES) == NODE_FAULTS_N, "each member of struct node_faults has a row");
 
 enum condition_kind node_faults_find_effect(const struct node_faults *faults, unsigned effects)
 {

@@ -4,7 +4,6 @@
 /* This module records which eBPF programs a node's kernel has rejected, and why. Each node reports its own
  * faults. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -134,7 +134,7 @@ static const struct object_type TYPES[] = {
     },
     /* clang-format on */
 };
-_Static_assert(LENGTH(TYPES) == OBJECT_KINDS_N, "each kind of object has a row");
+static_assert(countof(TYPES) == OBJECT_KINDS_N, "each kind of object has a row");
 
 const struct object_type *object_get_type(enum object_kind kind)
 {

@@ -29,7 +29,7 @@ bool object_command_read(const struct command *command, struct object_change *re
 {
     const char *bytes = (const char *)command;
 
-    for (enum object_kind kind = 0; kind < LENGTH(ENCODINGS); kind++) {
+    for (enum object_kind kind = 0; kind < countof(ENCODINGS); kind++) {
         const struct encoding *encoding = &ENCODINGS[kind];
 
         if (command->type == encoding->set_type || command->type == encoding->delete_type) {
@@ -59,7 +59,7 @@ void object_command_write_as_list(struct command *command, const struct table *t
 void object_command_write(struct command *command, const struct table *table,
                           const struct object_change *change, struct object_item *item)
 {
-    if (change->kind >= LENGTH(ENCODINGS)) {
+    if (change->kind >= countof(ENCODINGS)) {
         object_command_write_as_list(command, table, change, item);
         return;
     }

@@ -8,7 +8,6 @@
  * terms. Either node may take over only while such terms are set. The leader withdraws them before it changes
  * the voters through Raft. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/addr.h"

@@ -13,9 +13,9 @@
 #define FIBONACCI_HASH_FACTOR 0x9e3779b97f4a7c15ull
 #define INDEX_MASK (SESSIONS_HASH - 1u)
 
-_Static_assert((SESSIONS_HASH & INDEX_MASK) == 0 && SESSIONS_HASH >= 2 * SESSIONS_MAX &&
-                   SESSIONS_MAX < UINT16_MAX,
-               "the index is never nearly full, and its values fit");
+static_assert((SESSIONS_HASH & INDEX_MASK) == 0 && SESSIONS_HASH >= 2 * SESSIONS_MAX &&
+                  SESSIONS_MAX < UINT16_MAX,
+              "the index is never nearly full, and its values fit");
 
 /* Returns the position in the hash index at which the search for a request's session starts. */
 static uint32_t hash_session_id(uint64_t request)

@@ -15,8 +15,6 @@
  * Addresses and localhost only: a name would make a health check depend on a name server. The ADDRESS of http and tcp may be {address}, which stands
  * for that of the node that runs the check. */
 
-#include <stdbool.h>
-
 #include "table/table.h"
 
 #define TARGET_PROCESS_MAX 15 /* bytes of a process's name: the kernel keeps no more */

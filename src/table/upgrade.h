@@ -3,7 +3,6 @@
 
 /* Which format the nodes of a table can go over to, and what has to wait for that. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "table/command.h"

@@ -151,7 +151,7 @@ bool table_validate(const struct table *table, char ret_why[TABLE_ERROR_SIZE])
     const struct apply apply = {.table = (struct table *)table, .outcome = &outcome};
     bool is_valid = validate_table_contents(&apply);
 
-    _Static_assert(sizeof outcome.detail == TABLE_ERROR_SIZE, "the message fits");
+    static_assert(sizeof outcome.detail == TABLE_ERROR_SIZE, "the message fits");
     memcpy(ret_why, outcome.detail, sizeof outcome.detail);
     return is_valid;
 }

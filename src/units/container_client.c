@@ -48,7 +48,7 @@ static bool read_word(const char **cursor, char ret[PATH_MAX])
 
 static bool is_client(const char *path)
 {
-    return is_listed(basename(path), CLIENTS, LENGTH(CLIENTS));
+    return is_listed(basename(path), CLIENTS, countof(CLIENTS));
 }
 
 /* The name may end with a version, as in "python3.11". */
@@ -82,9 +82,10 @@ static bool is_script_client(const char *arguments)
             return false; /* A client that this command starts is a process of its own. */
         }
         if (streq(word, "-m")) {
-            return read_word(&arguments, word) && is_listed(word, PYTHON_MODULES, LENGTH(PYTHON_MODULES));
+            return read_word(&arguments, word) && is_listed(word, PYTHON_MODULES, countof(PYTHON_MODULES));
         }
-        if (is_listed(word, OPTIONS_WITH_VALUE, LENGTH(OPTIONS_WITH_VALUE)) && !read_word(&arguments, word)) {
+        if (is_listed(word, OPTIONS_WITH_VALUE, countof(OPTIONS_WITH_VALUE)) &&
+            !read_word(&arguments, word)) {
             return false;
         }
     }

@@ -808,7 +808,7 @@ static void wait_for_message_or_deadline(struct server *server)
     };
     uint64_t delay_ns = MAX(due_ns, now_ns) - now_ns;
     /* If poll() fails, the next iteration of the main loop only begins early. */
-    (void)poll(sources, LENGTH(sources), (int)((delay_ns + NS_PER_MS - 1) / NS_PER_MS));
+    (void)poll(sources, countof(sources), (int)((delay_ns + NS_PER_MS - 1) / NS_PER_MS));
 }
 
 int main(int argc, char **argv)

@@ -231,7 +231,7 @@ static int pulls_in_unit(sd_bus *bus, const char *path, const char *name)
 {
     static const char *const PROPERTIES[] = {"Wants", "Requires"};
 
-    for (size_t i = 0; i < LENGTH(PROPERTIES); i++) {
+    for (size_t i = 0; i < countof(PROPERTIES); i++) {
         CLEANUP(free_names) char **names = NULL;
         int err =
             sd_bus_get_property_strv(bus, DESTINATION, path, UNIT_INTERFACE, PROPERTIES[i], NULL, &names);

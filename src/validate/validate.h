@@ -20,7 +20,7 @@ struct validation
 
 /* Validates the `size` bytes of the file `name`. Returns 0, also for an invalid document, or -ENOMEM. In both
  * cases, the caller passes *ret to validation_clear(). */
-NODISCARD int validate_document(const char *name, const void *bytes, size_t size, struct validation *ret);
+[[nodiscard]] int validate_document(const char *name, const void *bytes, size_t size, struct validation *ret);
 
 void validation_clear(struct validation *validation);
 

@@ -3,7 +3,6 @@
 
 /* Access control of the web server: it validates the Host header of a request, and checks passwords. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

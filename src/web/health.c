@@ -35,10 +35,10 @@ static bool is_critical_finding(const struct vipd_value *doctor_result, const st
         !streq(get_text_or(finding, "node", local_node), local_node)) {
         return false;
     }
-    if (is_listed(check, QUORUM_CHECKS, LENGTH(QUORUM_CHECKS))) {
+    if (is_listed(check, QUORUM_CHECKS, countof(QUORUM_CHECKS))) {
         return !get_bool(doctor_result, "served_without_quorum");
     }
-    return is_listed(check, CRITICAL_CHECKS, LENGTH(CRITICAL_CHECKS));
+    return is_listed(check, CRITICAL_CHECKS, countof(CRITICAL_CHECKS));
 }
 
 /* Returns the text of the first problem that explains an outage, or NULL if no outage counts. */
@@ -50,7 +50,7 @@ static const char *describe_outage(const struct vipd_value *doctor_result)
     FOR_EACH(finding, vipd_get(doctor_result, "rows")) {
         const char *cause = get_text(finding, "cause");
 
-        if (is_listed(cause, OUTAGE_CAUSES, LENGTH(OUTAGE_CAUSES))) {
+        if (is_listed(cause, OUTAGE_CAUSES, countof(OUTAGE_CAUSES))) {
             return get_text(finding, "text");
         }
     }

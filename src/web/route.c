@@ -149,7 +149,7 @@ bool route_equal(const struct route *a, const struct route *b)
 
 const char *route_get_api_path_at_index(unsigned index, const char **ret_command, const char **ret_options)
 {
-    if (index >= LENGTH(API_PATHS)) {
+    if (index >= countof(API_PATHS)) {
         return NULL;
     }
     *ret_command = API_PATHS[index].command;

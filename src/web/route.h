@@ -4,7 +4,6 @@
 /* Maps a URL path below /api to the vipctl command that produces the response. Only read-only commands have a
  * path. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define ROUTE_ARGS_MAX 2

@@ -592,7 +592,7 @@ static int run_server_loop(struct http_server *server)
             timeout_ms =
                 choose_shorter_timeout(timeout_ms, (int)MIN(library_timeout_ms, POLL_TIMEOUT_MAX_MS));
         }
-        if (poll(fds, LENGTH(fds), timeout_ms) < 0 && errno != EINTR) {
+        if (poll(fds, countof(fds), timeout_ms) < 0 && errno != EINTR) {
             return -errno;
         }
     }

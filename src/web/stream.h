@@ -7,7 +7,6 @@
  * functions run on the server's thread.
  */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include <microhttpd.h>

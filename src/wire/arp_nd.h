@@ -43,7 +43,7 @@ struct arp_nd
  * it is neither ARP for IPv4 over Ethernet nor an NS or NA; -EBADMSG when it is one of those, but truncated or breaks a
  * rule of RFC 4861 7.1.1 / 7.1.2 (hop limit 255, checksum, code, option lengths ...). An ND message behind IPv6
  * extension headers is ARP_ND_OTHER. *ret is untouched unless 0 is returned. */
-NODISCARD int arp_nd_parse(const uint8_t *frame, size_t size, struct arp_nd *ret);
+[[nodiscard]] int arp_nd_parse(const uint8_t *frame, size_t size, struct arp_nd *ret);
 
 /* The address that the frame's sender claims to hold: ARP's sender address, the target of an NA, the source of an NS.
  * False: it claims none (an ARP probe, a DAD solicitation, a marked request). */

@@ -20,13 +20,13 @@
  * beyond its limit, a number that command_decode() would refuse: what was encoded can be decoded, so that nothing gets
  * into the log that stops every node; -EPROTONOSUPPORT: its format is none of this version's, or has no such command
  * yet. With buf NULL only *ret_len is found, and numbers are not looked at. */
-NODISCARD int command_encode(const struct command *command, void *buf, size_t size, size_t *ret_len);
+[[nodiscard]] int command_encode(const struct command *command, void *buf, size_t size, size_t *ret_len);
 
 /* Decodes exactly len bytes. The arrays of *ret lie in scratch, which the caller gives, aligned for any type, and keeps
  * as long as *ret is in use; the kept document of a COMMAND_APPLY, and the answer, stay where they are in `bytes`. -EPROTONOSUPPORT: in a format that
  * this version does not read; -EBADMSG: malformed, an unknown type, cut short, bytes behind the end, a
  * number out of its range, a text too long; -ENOBUFS: scratch_size is too small. *ret is untouched on failure. */
-NODISCARD int command_decode(const void *bytes, size_t len, void *scratch, size_t scratch_size, struct command *ret);
+[[nodiscard]] int command_decode(const void *bytes, size_t len, void *scratch, size_t scratch_size, struct command *ret);
 /* Whether it can be decoded, without the memory for that. */
 bool command_is_sound(const void *bytes, size_t len);
 /* Returns whether the bytes are a COMMAND_PAIR, and then decodes it into *ret. It needs no scratch memory. */

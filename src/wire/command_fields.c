@@ -518,10 +518,10 @@ const struct field *command_get_field_table(uint64_t type)
 #endif
     };
 #if !VIPD_PRETEND_FORMAT
-    _Static_assert(LENGTH(FIELDS_BY_TYPE) == COMMAND_LAST + 1, "each type of command has a field table");
+    static_assert(countof(FIELDS_BY_TYPE) == COMMAND_LAST + 1, "each type of command has a field table");
 #endif
 
-    if (type >= LENGTH(FIELDS_BY_TYPE)) {
+    if (type >= countof(FIELDS_BY_TYPE)) {
         return NULL;
     }
     return FIELDS_BY_TYPE[type];

@@ -75,20 +75,20 @@ struct control_reply
 struct control_reply control_make_error(enum error_cause cause, const char *error, const char *hint);
 
 /* Decode. 0; -EBADMSG with *ret_why one sentence for a person (static); -E2BIG. Strings and values are the arena's. */
-NODISCARD int control_request_decode(struct value_arena *arena, const void *bytes, size_t len,
+[[nodiscard]] int control_request_decode(struct value_arena *arena, const void *bytes, size_t len,
                                      struct control_request *ret, const char **ret_why);
-NODISCARD int control_reply_decode(struct value_arena *arena, const void *bytes, size_t len,
+[[nodiscard]] int control_reply_decode(struct value_arena *arena, const void *bytes, size_t len,
                                    struct control_reply *ret);
 
 /* The same for a reply that has its length in front. */
-NODISCARD int control_reply_decode_frame(struct value_arena *arena, const void *frame, size_t len, struct control_reply *ret);
+[[nodiscard]] int control_reply_decode_frame(struct value_arena *arena, const void *frame, size_t len, struct control_reply *ret);
 
 /* Encode with the length in front, into memory that the caller frees. -E2BIG: over the limit; -ENOMEM. */
-NODISCARD int control_request_encode(const struct control_request *request, void **ret, size_t *ret_len);
-NODISCARD int control_reply_encode(const struct control_reply *reply, void **ret, size_t *ret_len);
+[[nodiscard]] int control_request_encode(const struct control_request *request, void **ret, size_t *ret_len);
+[[nodiscard]] int control_reply_encode(const struct control_reply *reply, void **ret, size_t *ret_len);
 
 /* Puts `since` into an encoded request without one, of which `bytes` has no length in front and is realloc()ed. -EBADMSG: it has too many keys. */
-NODISCARD int control_request_date(uint8_t **bytes, size_t *len, uint64_t since);
+[[nodiscard]] int control_request_date(uint8_t **bytes, size_t *len, uint64_t since);
 
 /* The length in front of a message, from its CONTROL_FRAME_SIZE bytes. */
 uint32_t control_frame_len(const unsigned char bytes[CONTROL_FRAME_SIZE]);

@@ -45,8 +45,8 @@ enum flow_flag
 #define KNOWN_FLAGS                                                                                          \
     (FLAG_IPV6 | FLAG_UDP | FLAG_SEEN | FLAG_ENDED | FLAG_DNAT | FLAG_KEPT | FLAG_BEGAN_IN_DRAIN)
 
-_Static_assert(FLOWS_MAX == (DATAGRAM_SENT_MAX - HEADER_BYTES) / IPV4_FLOW_BYTES,
-               "FLOWS_MAX IPv4 flows fill a datagram");
+static_assert(FLOWS_MAX == (DATAGRAM_SENT_MAX - HEADER_BYTES) / IPV4_FLOW_BYTES,
+              "FLOWS_MAX IPv4 flows fill a datagram");
 
 static bool is_same_connection(const struct flow_copy *a, const struct flow_copy *b)
 {

@@ -81,7 +81,7 @@ struct flows_mark
 size_t flows_encode_mark(const struct flows_mark *mark, uint64_t cluster, uint8_t ret[FLOWS_MARK_SIZE]);
 
 /* Decodes a mark. Returns 0, or -EBADMSG if the datagram is no mark of this cluster and format. */
-NODISCARD int flows_decode_mark(const void *bytes, size_t len, uint64_t cluster, struct flows_mark *ret);
+[[nodiscard]] int flows_decode_mark(const void *bytes, size_t len, uint64_t cluster, struct flows_mark *ret);
 
 /* Returns whether a datagram has the header of the flow synchronisation, as opposed to that of
  * a heartbeat. */
@@ -94,7 +94,7 @@ enum flows_subject flows_get_datagram_content_kind(const void *bytes);
 /* Decodes a datagram with flows of services or with TCP sockets, and stores their number in *ret_n. Returns
  * 0, or -EBADMSG if the datagram is from another cluster, has another format, is truncated, or has trailing
  * bytes. */
-NODISCARD int flows_decode(const void *bytes, size_t len, uint64_t cluster, struct flow_copy ret[FLOWS_MAX],
-                           size_t *ret_n);
+[[nodiscard]] int flows_decode(const void *bytes, size_t len, uint64_t cluster,
+                               struct flow_copy ret[FLOWS_MAX], size_t *ret_n);
 
 #endif

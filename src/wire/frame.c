@@ -20,7 +20,7 @@ static const size_t CHANNEL_MAX[] = {
     [CHANNEL_REPORT] = MIB,
     [CHANNEL_PING] = 64,
 };
-_Static_assert(LENGTH(CHANNEL_MAX) == CHANNELS_N, "each channel has a limit");
+static_assert(countof(CHANNEL_MAX) == CHANNELS_N, "each channel has a limit");
 
 static bool is_channel(unsigned number)
 {

@@ -69,7 +69,7 @@ void frame_decoder_close(struct frame_decoder *decoder);
 /* Takes bytes up to the end of one frame; *ret_taken says how many. A frame_result, or an error, which then stays:
  * -EPROTO (wrong magic, reserved bits, or a channel that is unknown or not allowed now), -EPROTONOSUPPORT (another
  * version of the layout), -EMSGSIZE (longer than the channel may be), -ENOMEM. */
-NODISCARD int frame_decoder_feed(struct frame_decoder *decoder, const void *piece, size_t len, size_t *ret_taken,
+[[nodiscard]] int frame_decoder_feed(struct frame_decoder *decoder, const void *piece, size_t len, size_t *ret_taken,
                                  struct frame *ret);
 
 #endif

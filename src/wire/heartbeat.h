@@ -43,7 +43,7 @@ size_t answer_encode(const struct answer *answer, uint32_t format, uint64_t clus
 
 /* 0; a heartbeat_outcome; or -EBADMSG: not one of ours, cut short, bytes behind its end, zero ids. *ret is untouched
  * unless 0 is returned. */
-NODISCARD int heartbeat_decode(const void *bytes, size_t len, uint64_t cluster, struct datagram_message *ret);
+[[nodiscard]] int heartbeat_decode(const void *bytes, size_t len, uint64_t cluster, struct datagram_message *ret);
 
 #define BEACON_BYTES_MAX (2 * SLOT_SET_BYTES + 24)
 
@@ -51,6 +51,6 @@ NODISCARD int heartbeat_decode(const void *bytes, size_t len, uint64_t cluster, 
 size_t beacon_encode(const struct beacon *beacon, uint8_t ret[BEACON_BYTES_MAX]);
 
 /* Decodes a beacon, and ignores the padding that follows it. Returns 0 or -EBADMSG. */
-NODISCARD int beacon_decode(const void *bytes, size_t len, struct beacon *ret);
+[[nodiscard]] int beacon_decode(const void *bytes, size_t len, struct beacon *ret);
 
 #endif

@@ -142,14 +142,14 @@ struct value *hello_value(struct value_arena *arena, const struct hello *hello)
 {
     struct value *map = value_map(arena);
 
-    write_members(arena, map, PROTOCOL_MEMBERS, LENGTH(PROTOCOL_MEMBERS), hello);
+    write_members(arena, map, PROTOCOL_MEMBERS, countof(PROTOCOL_MEMBERS), hello);
     if (hello->refused) {
         value_put_string(arena, map, "refused", hello->reason);
     }
     if (hello->gone) {
         value_put_bool(arena, map, "gone", true);
     }
-    write_members(arena, map, SENDER_MEMBERS, LENGTH(SENDER_MEMBERS), hello);
+    write_members(arena, map, SENDER_MEMBERS, countof(SENDER_MEMBERS), hello);
     if (hello->proof_len > 0) {
         value_put_bytes(arena, map, "credential", hello->credential, sizeof hello->credential);
         value_put_bytes(arena, map, "proof", hello->proof, hello->proof_len);
@@ -324,13 +324,13 @@ int hello_read(const struct value *map, struct hello *ret)
 {
     struct hello hello = {0};
 
-    if (!read_members(map, PROTOCOL_MEMBERS, LENGTH(PROTOCOL_MEMBERS), &hello)) {
+    if (!read_members(map, PROTOCOL_MEMBERS, countof(PROTOCOL_MEMBERS), &hello)) {
         return -EBADMSG;
     }
     if (!read_refusal(map, &hello)) {
         return -EBADMSG;
     }
-    if (!read_members(map, SENDER_MEMBERS, LENGTH(SENDER_MEMBERS), &hello)) {
+    if (!read_members(map, SENDER_MEMBERS, countof(SENDER_MEMBERS), &hello)) {
         return -EBADMSG;
     }
     if (!read_proof(map, &hello)) {

@@ -58,16 +58,16 @@ struct hello
 
 /* MessagePack, a map with string keys; keys that are not known are passed over. Encodes into buf; -EINVAL: a string
  * without its NUL, or a name that could not be decoded; -ENOBUFS: does not fit; -ENOMEM. */
-NODISCARD int hello_encode(const struct hello *hello, void *buf, size_t size, size_t *ret_len);
+[[nodiscard]] int hello_encode(const struct hello *hello, void *buf, size_t size, size_t *ret_len);
 
 /* Of len bytes (at most channel_max(CHANNEL_HELLO)). -EBADMSG: malformed, a key missing or of the wrong type, a name
  * that is empty, too long or not of graphic ASCII, or ids that are zero; -E2BIG or -ENOMEM. The reason text is made
  * printable. *ret is untouched on failure. */
-NODISCARD int hello_decode(const void *data, size_t len, struct hello *ret);
+[[nodiscard]] int hello_decode(const void *data, size_t len, struct hello *ret);
 
 /* The same as a value within another message. */
 struct value *hello_value(struct value_arena *arena, const struct hello *hello);
-NODISCARD int hello_read(const struct value *map, struct hello *ret);
+[[nodiscard]] int hello_read(const struct value *map, struct hello *ret);
 
 /* The highest protocol version that both can speak, 0 = none. */
 uint32_t hello_protocol(const struct hello *a, const struct hello *b);

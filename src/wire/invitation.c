@@ -18,8 +18,8 @@
 #define ENCODED_SIZE_MAX                                                                                     \
     (HEADER_SIZE + INVITATION_MEMBERS_MAX * MEMBER_SIZE_MAX + NAME_MAX_LEN + ISSUER_SIZE +                   \
      INVITATION_MEMBERS_MAX * INVITATION_FINGERPRINT_SIZE + PROOF_MAX + CHECKSUM_SIZE)
-_Static_assert(PREFIX_LEN + BASE64_ENCODED_SIZE(ENCODED_SIZE_MAX) <= INVITATION_TEXT_MAX,
-               "the longest invitation fits");
+static_assert(PREFIX_LEN + BASE64_ENCODED_SIZE(ENCODED_SIZE_MAX) <= INVITATION_TEXT_MAX,
+              "the longest invitation fits");
 
 /* Encodes a member's address and port at `at`. Returns the position after them. */
 static uint8_t *encode_member_endpoint(uint8_t *at, const struct endpoint *member)

@@ -54,11 +54,11 @@ const char *invitation_format(const struct invitation *invitation, char ret[INVI
 
 /* Decodes `text`, which must be exactly one token. Returns 0, -EINVAL if the text is not an invitation of
  * this version, or -EBADMSG if the token is truncated or corrupt. *ret is unchanged on failure. */
-NODISCARD int invitation_parse(const char *text, struct invitation *ret);
+[[nodiscard]] int invitation_parse(const char *text, struct invitation *ret);
 
 /* Finds and decodes the first valid token in pasted text. The token may be surrounded by other words, and be
  * interrupted by quotes, line breaks or the quotation marks of a mail. Returns 0, or an error of
  * invitation_parse(). */
-NODISCARD int invitation_find_in_text(const char *text, struct invitation *ret);
+[[nodiscard]] int invitation_find_in_text(const char *text, struct invitation *ret);
 
 #endif

@@ -3,7 +3,6 @@
 
 /* Fragments IP packets (RFC 791, 3.2; RFC 8200, 4.5). */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -20,7 +20,7 @@ void packer_init(struct packer *packer, void *bytes, size_t size);
 /* Whether n items may be written; more than max fail the packer. */
 bool packer_allows(struct packer *packer, uint64_t n, uint64_t max);
 /* 0; -EINVAL when it failed; -ENOBUFS when it did not fit. */
-NODISCARD int packer_done(const struct packer *packer, size_t *ret_len);
+[[nodiscard]] int packer_done(const struct packer *packer, size_t *ret_len);
 
 void pack_uint(struct packer *packer, uint64_t value);
 void pack_int(struct packer *packer, int64_t value);
@@ -43,7 +43,7 @@ struct unpacker
 
 void unpacker_init(struct unpacker *unpacker, const void *bytes, size_t len);
 /* 0, or -EBADMSG when something failed or bytes are left. */
-NODISCARD int unpacker_done(const struct unpacker *unpacker);
+[[nodiscard]] int unpacker_done(const struct unpacker *unpacker);
 
 uint64_t unpack_uint(struct unpacker *unpacker, uint64_t max);
 int64_t unpack_int(struct unpacker *unpacker, int64_t min, int64_t max);

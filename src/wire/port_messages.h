@@ -20,7 +20,7 @@ const struct value *port_probe_message_encode(const struct port_probe_message *m
                                               struct value_arena *arena);
 
 /* Returns false if the arguments are malformed. */
-NODISCARD bool port_probe_message_parse(const struct value *args, struct port_probe_message *ret);
+[[nodiscard]] bool port_probe_message_parse(const struct value *args, struct port_probe_message *ret);
 
 /* "ports.report" brings a node's verdicts to the leader. */
 const struct value *port_updates_encode(const struct port_update *updates, size_t n,

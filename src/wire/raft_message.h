@@ -54,10 +54,10 @@ void raft_message_encode(const struct raft_message *message, const struct raft_b
  * of the snapshot and *ret_configuration point into the frame, `batch` is NULL and install_snapshot.conf empty: the
  * caller makes of them what the library may own. server_id and server_address are left 0 and NULL.
  * -EBADMSG malformed, -EMSGSIZE above a limit, -EPROTONOSUPPORT another format or version; *ret is then undefined. */
-NODISCARD int raft_message_decode(const void *frame, size_t len, struct raft_entry *entries, struct raft_message *ret,
+[[nodiscard]] int raft_message_decode(const void *frame, size_t len, struct raft_entry *entries, struct raft_message *ret,
                                   struct raft_buffer *ret_configuration);
 
 /* Whether raft_configuration_decode() can be let loose on the bytes: it trusts them. 0 or -EBADMSG. */
-NODISCARD int raft_message_check_configuration(const void *data, size_t len);
+[[nodiscard]] int raft_message_check_configuration(const void *data, size_t len);
 
 #endif

@@ -26,6 +26,6 @@ void read_round_encode(const struct read_round *round, uint8_t ret[READ_ROUND_SI
 
 /* Parses a request or reply. Returns 0, or -EBADMSG if the length or the header is wrong, or if the term
  * or the round is 0. */
-NODISCARD int read_round_decode(const void *frame, size_t len, struct read_round *ret);
+[[nodiscard]] int read_round_decode(const void *frame, size_t len, struct read_round *ret);
 
 #endif

@@ -14,9 +14,9 @@
 /* Encodes into buf, in a format that the receiver reads; 0 and *ret_len, or -ENOBUFS. A link whose name has spaces or control characters is left out: the
  * leader would refuse it, and the whole report with it. Returns -EPROTONOSUPPORT if the format is below FORMAT_FIRST_PEER.
  * If buf is NULL, only *ret_len is computed. */
-NODISCARD int report_encode(const struct report *report, uint32_t format, uint8_t *buf, size_t size, size_t *ret_len);
+[[nodiscard]] int report_encode(const struct report *report, uint32_t format, uint8_t *buf, size_t size, size_t *ret_len);
 
 /* Decodes all of buf; 0, or -EBADMSG or -ENOMEM with *ret untouched. Every count, length and flag is checked. */
-NODISCARD int report_decode(const uint8_t *buf, size_t len, struct report *ret);
+[[nodiscard]] int report_decode(const uint8_t *buf, size_t len, struct report *ret);
 
 #endif

@@ -61,10 +61,10 @@ static void pack_check_kind(struct packer *packer, const void *from)
     const enum check_kind *kind = from;
     uint32_t index = 0;
 
-    while (index < LENGTH(STORED_CHECK_KINDS) && STORED_CHECK_KINDS[index] != *kind) {
+    while (index < countof(STORED_CHECK_KINDS) && STORED_CHECK_KINDS[index] != *kind) {
         index++;
     }
-    if (packer_allows(packer, index, LENGTH(STORED_CHECK_KINDS) - 1)) {
+    if (packer_allows(packer, index, countof(STORED_CHECK_KINDS) - 1)) {
         pack_uint(packer, index);
     }
 }
@@ -73,7 +73,7 @@ static void unpack_check_kind(struct unpacker *unpacker, void *ret)
 {
     enum check_kind *kind = ret;
 
-    *kind = STORED_CHECK_KINDS[unpack_uint(unpacker, LENGTH(STORED_CHECK_KINDS) - 1)];
+    *kind = STORED_CHECK_KINDS[unpack_uint(unpacker, countof(STORED_CHECK_KINDS) - 1)];
 }
 
 #define CHECK_TEXT_FIELD(from, type, member, ...) TEXT(service, check.member, .since = (from)),

@@ -11,13 +11,13 @@
 
 /* Encodes into buf, in the table's format. -EPROTONOSUPPORT: that is none of this version's; -ENOBUFS: more than size. With
  * buf NULL only *ret_len is found: ask first, then allocate. */
-NODISCARD int snapshot_encode(const struct table *table, void *buf, size_t size, size_t *ret_len);
+[[nodiscard]] int snapshot_encode(const struct table *table, void *buf, size_t size, size_t *ret_len);
 
 /* Decodes exactly len bytes into *ret, an empty table (table_init(), or memory from calloc(), of which it takes what the
  * snapshot fills), indexes included; equal to what was encoded. -EPROTONOSUPPORT: in a format that this
  * version does not read; -EBADMSG: malformed, a slot, count, text or reference out of its range, a name or address used
  * twice. After an error, *ret is partly filled, and the caller must discard it. So a running table is not decoded over, but
  * replaced by a decoded one. */
-NODISCARD int snapshot_decode(const void *bytes, size_t len, struct table *ret);
+[[nodiscard]] int snapshot_decode(const void *bytes, size_t len, struct table *ret);
 
 #endif

@@ -15,7 +15,7 @@ struct value_chunk
 {
     struct value_chunk *next;
     size_t size, used;
-    _Alignas(16) unsigned char bytes[];
+    alignas(16) unsigned char bytes[];
 };
 
 void value_arena_init(struct value_arena *arena, size_t limit)

@@ -139,10 +139,10 @@ void value_json(const struct value *value, struct buffer *to);
 /* Decode exactly one value out of exactly len bytes of MessagePack. -EBADMSG: malformed, cut short, with bytes behind
  * its end, or of a type that is not used here (floats, binary, extensions, keys other than strings, strings with a NUL
  * within); -E2BIG: beyond a limit above or that of the arena, which is not marked as failed by this; -ENOMEM. */
-NODISCARD int value_decode(struct value_arena *arena, const void *bytes, size_t len, const struct value **ret);
+[[nodiscard]] int value_decode(struct value_arena *arena, const void *bytes, size_t len, const struct value **ret);
 
 /* Encode into fresh memory, which the caller frees; `reserve` bytes are left free at its start (for a frame) and
  * counted in *ret_len. -E2BIG: more than `limit` bytes, or too deep; -ENOMEM. */
-NODISCARD int value_encode(const struct value *value, size_t reserve, size_t limit, void **ret, size_t *ret_len);
+[[nodiscard]] int value_encode(const struct value *value, size_t reserve, size_t limit, void **ret, size_t *ret_len);
 
 #endif

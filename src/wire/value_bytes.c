@@ -274,7 +274,9 @@ int value_encode(const struct value *value, size_t reserve, size_t limit, void *
     struct encoding encoding = { .size = 512 + reserve, .n = reserve };
     msgpack_packer packer;
 
-    encoding.limit = limit > SIZE_MAX - reserve ? SIZE_MAX : limit + reserve;
+    if (ckd_add(&encoding.limit, limit, reserve)) {
+        encoding.limit = SIZE_MAX;
+    }
     encoding.bytes = malloc(encoding.size);
     if (encoding.bytes == NULL) {
         return -ENOMEM;

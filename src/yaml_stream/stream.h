@@ -4,7 +4,6 @@
 /* Reads the events of a YAML text in a time that grows only in proportion to its size. All YAML goes through
  * this module (docs/design/documents.md). */
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <yaml.h>
 

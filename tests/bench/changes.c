@@ -8,7 +8,6 @@
  * one took. Failure modes: a refused change or a daemon that is gone ends the program.
  */
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,7 +6,6 @@
  * removes, repeats or moves a whole entry. It is linked only with libFuzzer.
  */
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/base.h"
@@ -190,7 +189,7 @@ static void pack_changed_number(struct mutation *mutation, struct unpacker *old,
         pack_int(packer, -1);
         return;
     }
-    pack_uint(packer, choices[draw_random_below(mutation, LENGTH(choices))]);
+    pack_uint(packer, choices[draw_random_below(mutation, countof(choices))]);
 }
 
 static void pack_changed_string(struct mutation *mutation, struct unpacker *old, struct packer *packer)
@@ -217,7 +216,7 @@ static void pack_changed_binary(struct mutation *mutation, struct unpacker *old,
         memcpy(bytes, old_bytes, len);
         (void)LLVMFuzzerMutate(bytes, len, len);
     }
-    pack_bytes(packer, bytes, lengths[draw_random_below(mutation, LENGTH(lengths))]);
+    pack_bytes(packer, bytes, lengths[draw_random_below(mutation, countof(lengths))]);
 }
 
 static void change_scalar(struct mutation *mutation, const struct scalar *scalar)

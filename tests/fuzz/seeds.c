@@ -3,7 +3,6 @@
  *   fuzz_seeds DIRECTORY   writes DIRECTORY/TARGET/seed-NAME */
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

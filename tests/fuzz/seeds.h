@@ -3,7 +3,6 @@
 
 /* What the generated seeds are made of; see seeds.c. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/addr.h"

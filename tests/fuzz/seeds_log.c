@@ -1,7 +1,6 @@
 /* Commands, logs made of them, and the snapshots that those lead to. */
 
 #include <stdalign.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
@@ -450,7 +449,7 @@ static void serving(void)
     const struct move vips[] = {move_of(0, 0, REASON_NEW), move_of(1, 2, REASON_NEW)};
 
     for (enum serving_change change = 0; change < SERVING_CHANGES_N; change++) {
-        const struct command command = {.type = COMMAND_SERVING, .at_ms = 9000, .serving = {change, 1000, LENGTH(vips), vips}};
+        const struct command command = {.type = COMMAND_SERVING, .at_ms = 9000, .serving = {change, 1000, countof(vips), vips}};
         size_t start = log_len + 2;
 
         entry(&command, NULL);

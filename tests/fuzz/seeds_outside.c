@@ -1,6 +1,5 @@
 /* What comes from clients, from others in the network and from the node's file. */
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,5 @@
 /* What nodes say to each other. */
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,6 @@
  * also tried with the right one; and what a frame claims is announced by this side, and read again. */
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "fuzz.h"

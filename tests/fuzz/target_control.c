@@ -1,7 +1,6 @@
 /* The control protocol's envelopes (wire/control.h): the same bytes as a client's request and as a daemon's reply. */
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

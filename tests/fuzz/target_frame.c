@@ -1,7 +1,6 @@
 /* The byte stream between two nodes (wire/frame.h): one byte that says how the stream is cut into pieces, one with the
  * allowed channels, then the stream. Cut in any way it gives the same frames and ends with the same error. */
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "fuzz.h"

@@ -1,7 +1,6 @@
 /* The first message of a connection (wire/hello.h): from whoever can reach the port. */
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "fuzz.h"

@@ -167,7 +167,7 @@ const struct blow BLOWS[] = {
     {"server-firewall", VICTIM_HOLDER, fail_server_behind_firewall, HARM_TAKEOVER, HARM_TAKEOVER, NULL, true},
     {"server-cable", VICTIM_HOLDER, fail_server_and_cable, HARM_TAKEOVER, HARM_TAKEOVER, NULL, true},
 };
-_Static_assert(LENGTH(BLOWS) == BLOWS_N, "BLOWS_N counts the blows");
+static_assert(countof(BLOWS) == BLOWS_N, "BLOWS_N counts the blows");
 
 bool blows_parse_names(char *names, unsigned *ret)
 {

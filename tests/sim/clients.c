@@ -75,7 +75,7 @@ static int choose_vip_count(void)
     if (state.options.limits_arp) {
         return chance_permille(&state.chance, 500) ? 10 : 30;
     }
-    return COUNTS[chance_below(&state.chance, LENGTH(COUNTS))];
+    return COUNTS[chance_below(&state.chance, countof(COUNTS))];
 }
 
 void clients_start_mode(const struct clients_options *options)

@@ -204,7 +204,7 @@ uint32_t disk_sync_ms(const struct sim_node *node)
 {
     uint64_t shortest_ns = UINT64_MAX;
 
-    for (size_t i = 0; i < LENGTH(node->syncs_ns); i++) {
+    for (size_t i = 0; i < countof(node->syncs_ns); i++) {
         shortest_ns = MIN(shortest_ns, node->syncs_ns[i]);
     }
     return (uint32_t)(shortest_ns / MS);

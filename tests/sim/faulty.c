@@ -192,8 +192,8 @@ static size_t falsify_datagram(const struct sim_node *node, const void *data, si
     __builtin_trap(); /* heartbeat_decode() returns no other type. */
 }
 
-_Static_assert(FAULTY_BYTES >= REPORT_BYTES_MAX && FAULTY_BYTES >= DATAGRAM_MAX,
-               "the buffer fits every falsified message");
+static_assert(FAULTY_BYTES >= REPORT_BYTES_MAX && FAULTY_BYTES >= DATAGRAM_MAX,
+              "the buffer fits every falsified message");
 
 static size_t falsify_health_report(const void *data, size_t len, uint8_t ret[FAULTY_BYTES])
 {

@@ -10,7 +10,7 @@
 #include "wire/command.h"
 
 static uint8_t bytes[COMMAND_BYTES_MAX];
-static _Alignas(16) uint8_t scratch[COMMAND_SCRATCH_BYTES + 64];
+static alignas(16) uint8_t scratch[COMMAND_SCRATCH_BYTES + 64];
 
 static void table_moved(struct sim_node *node)
 {
@@ -77,7 +77,7 @@ static void say(const struct sim_node *node, uint64_t index, const struct comman
         at += (size_t)snprintf(more + at, sizeof more - at, " %s>%c", node->table->vips[moves[i].vip].name,
                                members_letter(node->table, moves[i].to));
     }
-    const char *name = command->type < LENGTH(NAMES) ? NAMES[command->type] : "other";
+    const char *name = command->type < countof(NAMES) ? NAMES[command->type] : "other";
     world_say(node->slot, "applied %llu %s %s%s", (unsigned long long)index, name, more,
               outcome->code == OUTCOME_DONE ? "" : outcome->code == OUTCOME_STALE ? " (stale)" : " (refused)");
 }

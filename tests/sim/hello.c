@@ -275,7 +275,7 @@ static uint64_t find_id_to_dial(const struct sim_node *node, int host)
 {
     struct consensus_server servers[CONSENSUS_SERVERS_MAX];
     unsigned n_servers =
-        node->replica.caught_up ? 0 : consensus_servers(node->consensus, servers, LENGTH(servers));
+        node->replica.caught_up ? 0 : consensus_servers(node->consensus, servers, countof(servers));
 
     FOR_FIRST(server, servers, n_servers) {
         if (streq(server->address, world.nodes[host].name)) {

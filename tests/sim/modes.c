@@ -57,8 +57,8 @@ bool modes_validate(const struct options *options)
         {"--faulty", options->faulty, MODE_NEEDS_HEALTH | MODE_FAILS_NODES},
     };
 
-    FOR_FIRST(mode, modes, LENGTH(modes)) {
-        FOR_FIRST(other, modes, LENGTH(modes)) {
+    FOR_FIRST(mode, modes, countof(modes)) {
+        FOR_FIRST(other, modes, countof(modes)) {
             if (mode == other || !mode->is_on || !other->is_on) {
                 continue;
             }

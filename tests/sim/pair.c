@@ -117,7 +117,7 @@ static uint64_t choose_random_pause_ns(uint64_t min_units, uint64_t max_units)
 
 const char *pair_get_first_arbiter(void)
 {
-    return world.pair && !world.clients ? ARBITERS[world.seed % LENGTH(ARBITERS)] : "";
+    return world.pair && !world.clients ? ARBITERS[world.seed % countof(ARBITERS)] : "";
 }
 
 void pair_start_mode(void)
@@ -130,7 +130,7 @@ void pair_start_mode(void)
         schedule_pair_timer(PAIR_TIMER_UPLINK_CHANGES, host, choose_random_pause_ns(10, 40), 0);
     }
     schedule_pair_timer(PAIR_TIMER_PERSON_LOOKS, -1, world.unit, 0);
-    if (world.seed % LENGTH(ARBITERS) == LENGTH(ARBITERS) - 1) {
+    if (world.seed % countof(ARBITERS) == countof(ARBITERS) - 1) {
         schedule_pair_timer(PAIR_TIMER_SETTING_CHANGES, -1, choose_random_pause_ns(1, 8), 0);
     }
 }
@@ -331,7 +331,7 @@ static void change_arbiter_setting(void)
                                   .who = "sim",
                                   .settings = leader->table->settings};
         command.settings.timing = (struct timing){0};
-        TEXT_COPY(command.settings.arbiter, ARBITERS[chance_below(&state.chance, LENGTH(ARBITERS))]);
+        TEXT_COPY(command.settings.arbiter, ARBITERS[chance_below(&state.chance, countof(ARBITERS))]);
         script_send_command(leader, &command, &state.chance);
     }
     schedule_pair_timer(PAIR_TIMER_SETTING_CHANGES, -1, choose_random_pause_ns(1, 8), 0);

@@ -59,7 +59,7 @@ void reader_begin_epoch(uint64_t applied)
     }
     history.n_takeovers++;
     history.newest_known_index = MIN(history.newest_known_index, applied);
-    for (size_t i = 0; i < LENGTH(history.done); i++) {
+    for (size_t i = 0; i < countof(history.done); i++) {
         if (history.done[i].index > applied) {
             history.done[i].index = 0;
         }

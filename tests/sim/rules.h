@@ -4,8 +4,6 @@
 /* Included before everything else in the simulator's build of the product (CMakeLists.txt): here RULE() asks whether the
  * rule is in force in this run. The labels are those of docs/reference/safety.md. X(label, what it means to break it). */
 
-#include <stdbool.h>
-
 #define SIM_RULES(X)                                                                                                   \
     X(L0, "an entry does not look whether the state that it was decided on is still so")                               \
     X(V1_ADMIT, "a voter acks a node that its table does not admit")                                                   \

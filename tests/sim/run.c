@@ -71,7 +71,7 @@ static void choose_nodes(struct chance *c)
         int voters, others, witnesses;
     } SHAPES[] = {{3, 0, 0}, {3, 0, 0}, {3, 1, 0}, {3, 0, 1}, {5, 0, 0}, {5, 1, 0}, {5, 0, 1}, {4, 0, 0}, {3, 2, 0},
                   {2, 0, 0}, {1, 1, 0}};
-    enum { N_PAIR_SHAPES = 2, FIRST_PAIR_SHAPE = LENGTH(SHAPES) - N_PAIR_SHAPES };
+    enum { N_PAIR_SHAPES = 2, FIRST_PAIR_SHAPE = countof(SHAPES) - N_PAIR_SHAPES };
     unsigned members;
     unsigned shape = (unsigned)chance_below(c, world.all_live ? 5 : FIRST_PAIR_SHAPE);
     struct consensus_server servers[SIM_NODES];

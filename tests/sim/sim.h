@@ -4,7 +4,6 @@
 /* A cluster of the product's own core and consensus in one thread, on a clock, a network, disks and kernels that are
  * the simulator's. See README.md. True time is in nanoseconds; each node has a clock of its own. */
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

@@ -56,7 +56,7 @@ static const struct
     [ROUND_RESTART] = {"an announced restart", 0},
     [ROUND_SIGTERM] = {"a SIGTERM", 8},
 };
-_Static_assert(LENGTH(ROUNDS) == ROUND_KINDS_N, "each kind of round has a row");
+static_assert(countof(ROUNDS) == ROUND_KINDS_N, "each kind of round has a row");
 
 enum phase
 {
@@ -86,10 +86,10 @@ static struct
 static void choose_disk_latencies(void)
 {
     static const uint64_t SYNC_MS[] = {50, 160, 300, 1000, 2000, 5000};
-    uint64_t pattern = world.seed / LENGTH(SYNC_MS) % 3;
+    uint64_t pattern = world.seed / countof(SYNC_MS) % 3;
     int slow = (int)chance_below(&state.chance, 3);
 
-    state.sync_ns = SYNC_MS[world.seed % LENGTH(SYNC_MS)] * MS;
+    state.sync_ns = SYNC_MS[world.seed % countof(SYNC_MS)] * MS;
     state.bound_host = world.nodes[slow].founder_witness ? 0 : slow;
     for (int i = 0; i < world.n; i++) {
         if (pattern == 0 || i == slow) {

@@ -5,7 +5,7 @@
 
 const struct table *yield_replay_log(const struct sim_node *node)
 {
-    static _Alignas(16) uint8_t scratch[COMMAND_SCRATCH_BYTES];
+    static alignas(16) uint8_t scratch[COMMAND_SCRATCH_BYTES];
     static struct table stored;
 
     table_init(&stored);

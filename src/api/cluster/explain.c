@@ -137,7 +137,7 @@ static void put_candidates(const struct api_call *call, struct value *result, in
     }
     if (n > 0) {
         static const char *const of[] = { "cluster", "group", "vip" };
-        _Static_assert(LENGTH(of) == PLAN_FAILBACK_VIP + 1, "each source of a failback mode has a name");
+        static_assert(countof(of) == PLAN_FAILBACK_VIP + 1, "each source of a failback mode has a name");
         char mode[CLUSTER_SETTING_SIZE];
 
         cluster_failback(call->scratch->plan.failback_ms, mode);
@@ -322,7 +322,7 @@ static void explain_membership(const struct api_call *call, struct value *rows, 
         { REQUIREMENT_NO_SHUTDOWN, CONDITION_SHUTTING_DOWN, "it is not shutting down" },
     };
 
-    FOR_FIRST(line, LINES, LENGTH(LINES)) {
+    FOR_FIRST(line, LINES, countof(LINES)) {
         const struct condition *violation = find_violation(list, line->requirement);
 
         if (violation != NULL) {
@@ -522,7 +522,7 @@ static struct value *add_vips_awaiting_role(const struct api_call *call, const s
             bitset_assign(awaiting, move->vip, false);
         }
     }
-    for (size_t word = 0; word < LENGTH(awaiting); word++) {
+    for (size_t word = 0; word < countof(awaiting); word++) {
         down[word] |= awaiting[word];
     }
     return list_vip_names(call, awaiting);

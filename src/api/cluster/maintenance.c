@@ -271,7 +271,7 @@ static const char *const STOP_CAUSE_WORDS[] = {
      * stopped. */
     [STOP_ENDED_AFTER_STOP] = "ended-after-stop",
 };
-_Static_assert(LENGTH(STOP_CAUSE_WORDS) == STOP_ENDED_AFTER_STOP + 1, "each cause has a word");
+static_assert(countof(STOP_CAUSE_WORDS) == STOP_ENDED_AFTER_STOP + 1, "each cause has a word");
 
 /* Returns why the maintenance has stopped. The table stores only a message, so the cause is derived from the current step. */
 static enum stop_cause classify_stop(const struct maintenance *m)

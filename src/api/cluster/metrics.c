@@ -198,7 +198,7 @@ static void add_health_check_metrics(struct metrics_writer *writer, const struct
         return;
     }
 
-    for (unsigned k = 0; k < LENGTH(FAMILIES); k++) {
+    for (unsigned k = 0; k < countof(FAMILIES); k++) {
         bool has_begun = false;
         for (int i = 0; i < CHECKS_MAX; i++) {
             const struct api_check_counters *count = &metrics->checks[i];
@@ -211,7 +211,7 @@ static void add_health_check_metrics(struct metrics_writer *writer, const struct
                 has_begun = true;
             }
             const uint64_t values[] = {is_check_up(view, i), count->runs, count->failures, count->changes};
-            _Static_assert(LENGTH(values) == LENGTH(FAMILIES), "each family has a value");
+            static_assert(countof(values) == countof(FAMILIES), "each family has a value");
             add_labelled_sample(writer, values[k], "check", name);
         }
     }
@@ -256,7 +256,7 @@ static bool read_backend_counter(const struct api_services *services, int servic
 
     const uint64_t values[] = {traffic.flows, traffic.packets, traffic.bytes,
                                checks.runs,   checks.failures, checks.changes};
-    _Static_assert(LENGTH(values) == BACKEND_COUNTERS_N, "each counter has a value");
+    static_assert(countof(values) == BACKEND_COUNTERS_N, "each counter has a value");
     *ret = values[counter];
     return known;
 }
@@ -294,7 +294,7 @@ static void add_backend_metrics(struct metrics_writer *writer)
         METRIC_BACKEND_BYTES_TOTAL,          METRIC_BACKEND_CHECK_RUNS_TOTAL,
         METRIC_BACKEND_CHECK_FAILURES_TOTAL, METRIC_BACKEND_CHECK_CHANGES_TOTAL,
     };
-    _Static_assert(LENGTH(FAMILIES) == BACKEND_COUNTERS_N, "each counter has a family");
+    static_assert(countof(FAMILIES) == BACKEND_COUNTERS_N, "each counter has a family");
 
     for (enum backend_counter counter = 0; counter < BACKEND_COUNTERS_N; counter++) {
         begin_metric_family(writer, FAMILIES[counter]);
@@ -311,7 +311,7 @@ static void add_service_metrics(struct metrics_writer *writer, const struct api_
         [API_DROP_NOT_ALLOWED] = "not_allowed", [API_DROP_UNKNOWN] = "unknown",
         [API_DROP_UNREADABLE] = "unreadable",
     };
-    _Static_assert(LENGTH(DROP_REASONS) == API_DROPS_N, "each reason for a drop has a name");
+    static_assert(countof(DROP_REASONS) == API_DROPS_N, "each reason for a drop has a name");
 
     add_single_metric(writer, METRIC_SERVICE_PACKETS_TOTAL, metrics->packets);
     begin_metric_family(writer, METRIC_SERVICE_DROPPED_PACKETS_TOTAL);

@@ -33,7 +33,7 @@ static const struct
     [OUTCOME_NO_QUORUM] = { ERROR_NO_QUORUM, "vipctl status and vipctl doctor show which nodes are missing" },
     [OUTCOME_TIMEOUT] = { ERROR_TIMEOUT, NULL },
 };
-_Static_assert(LENGTH(OUTCOMES) == OUTCOME_FAILED + 1, "each outcome code except OUTCOME_DONE has a row");
+static_assert(countof(OUTCOMES) == OUTCOME_FAILED + 1, "each outcome code except OUTCOME_DONE has a row");
 
 /* Returns the cause to report. The exit code is always that of `general`, because only the outcome's code is stored for a repeated request. */
 static enum error_cause choose_error_cause(const struct control_request *request, enum error_cause general, enum error_cause specific)
@@ -125,7 +125,7 @@ static struct value *collect_warnings(const struct api_call *call, const struct 
 void api_outcome(const struct api_view *view, const struct control_request *request, const struct outcome *outcome,
                  struct value_arena *arena, struct control_reply *ret)
 {
-    enum outcome_code code = outcome->code < LENGTH(OUTCOMES) ? outcome->code : OUTCOME_FAILED;
+    enum outcome_code code = outcome->code < countof(OUTCOMES) ? outcome->code : OUTCOME_FAILED;
     struct control_reply reply = { .code = CONTROL_DONE, .index = outcome->index };
     struct api_call call = api_make_call(view, request, arena, &reply);
 

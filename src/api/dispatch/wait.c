@@ -45,7 +45,7 @@ static bool changes_routes(const struct control_request *request)
     if (!streq(request->op, "vip.set")) {
         return streq(request->op, "vip.add");
     }
-    for (size_t i = 0; i < LENGTH(ATTRIBUTES); i++) {
+    for (size_t i = 0; i < countof(ATTRIBUTES); i++) {
         if (value_get(set, ATTRIBUTES[i]) != NULL) {
             return true;
         }

@@ -427,7 +427,7 @@ void api_watch_busy_services(const struct api_call *call, const struct apply_com
         const struct api_service_report *report = api_get_primary_service_report(call, slot);
         if (report != NULL && report->is_busy) {
             bitset_assign(watched->busy, slot, true);
-            watched->n_busy_words = LENGTH(watched->busy);
+            watched->n_busy_words = countof(watched->busy);
         }
     }
 }
@@ -463,6 +463,6 @@ static uint16_t decode_words(const struct value *array, uint64_t *ret, size_t ma
 void api_decode_watched(const struct value *value, struct watched *ret)
 {
     *ret = (struct watched){0};
-    ret->n_vip_words = decode_words(value_get(value, "vips"), ret->vips, LENGTH(ret->vips));
-    ret->n_service_words = decode_words(value_get(value, "services"), ret->services, LENGTH(ret->services));
+    ret->n_vip_words = decode_words(value_get(value, "vips"), ret->vips, countof(ret->vips));
+    ret->n_service_words = decode_words(value_get(value, "services"), ret->services, countof(ret->services));
 }

@@ -356,7 +356,7 @@ const struct event_kind EVENT_KINDS[] = {
     },
 };
 /* clang-format on */
-_Static_assert(LENGTH(EVENT_KINDS) == HISTORY_KINDS_N, "each kind of event has a row");
+static_assert(countof(EVENT_KINDS) == HISTORY_KINDS_N, "each kind of event has a row");
 
 const char *api_get_node_name_at_index(const struct table *table, int node, uint64_t index)
 {

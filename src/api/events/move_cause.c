@@ -31,7 +31,7 @@ static const struct
     /** The VIP returned to its previous node. */
     [REASON_RETURN] = {"returned", "it returned to its previous node"},
 };
-_Static_assert(LENGTH(REASONS) == REASONS_N, "each reason has a row");
+static_assert(countof(REASONS) == REASONS_N, "each reason has a row");
 
 /* Returns the name that the move's check had at the time. */
 static const char *find_check_name(const struct table *table, const struct history *move)

@@ -28,7 +28,7 @@ static struct watched_alert *find_or_add(struct alert_watch *watch, uint64_t key
             return watched;
         }
     }
-    if (watch->n_watched == LENGTH(watch->watched)) {
+    if (watch->n_watched == countof(watch->watched)) {
         return NULL;
     }
     struct watched_alert *watched = &watch->watched[watch->n_watched];
@@ -58,7 +58,7 @@ static void forget_gone_alerts(struct alert_watch *watch, const struct table *ta
 /* Returns the copy of `alert` in the result, or NULL if the change has to wait for the next scan. */
 static struct alert *add_change(struct alert_watch *watch, const struct alert *alert)
 {
-    if (watch->n_changes == LENGTH(watch->changes)) {
+    if (watch->n_changes == countof(watch->changes)) {
         return NULL;
     }
     struct alert *change = &watch->changes[watch->n_changes];

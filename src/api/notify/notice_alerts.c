@@ -207,7 +207,7 @@ static void collect_possible_reporters_of_quorum(struct notice *notice)
         bool is_recent_removal =
             entry->kind == HISTORY_NODE_GONE && entry->at_ms > view->wall_ms - RETURN_PERIOD_MS;
 
-        if (is_recent_removal && notice->n_quorum_nodes < LENGTH(notice->quorum_nodes)) {
+        if (is_recent_removal && notice->n_quorum_nodes < countof(notice->quorum_nodes)) {
             notice->quorum_nodes[notice->n_quorum_nodes] = entry->subject;
             notice->n_quorum_nodes++;
         }

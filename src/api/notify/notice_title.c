@@ -36,7 +36,7 @@ static bool write_failed_nodes(const struct notice *notice, const char *prefix, 
 
     FOR_FIRST(item, notice->items, notice->n_items) {
         if (get_failed_node(item) != NULL) {
-            if (n_failed < LENGTH(names)) {
+            if (n_failed < countof(names)) {
                 names[n_failed] = get_failed_node(item);
             }
             n_failed++;

@@ -3,8 +3,6 @@
 
 /* The result of a node's trial of the pair's arbiter (docs/design/pairs.md). */
 
-#include <stdbool.h>
-
 struct api_call;
 struct value;
 

@@ -49,7 +49,7 @@ static const struct
     [CATEGORY_ARBITER] = { "arbiter", NULL },
 };
 /* clang-format on */
-_Static_assert(LENGTH(CATEGORIES) == CATEGORY_ARBITER + 1, "each category has a row");
+static_assert(countof(CATEGORIES) == CATEGORY_ARBITER + 1, "each category has a row");
 
 /* Returns the index of the list for the category with this word, which may come from another node. */
 static size_t find_category_index(const char *check)

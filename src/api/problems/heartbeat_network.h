@@ -3,8 +3,6 @@
 
 /* Finds a network that only the heartbeats use, which is an additional point of failure. */
 
-#include <stdbool.h>
-
 struct api_call;
 struct table;
 

@@ -11,7 +11,7 @@ static const char *const REPORT_KEYS[] = {
     [INVENTORY_CHECK_PROGRAMS] = "check_programs", [INVENTORY_CHECK_FILES] = "check_files",
     [INVENTORY_INTERFACES] = "interfaces",
 };
-_Static_assert(LENGTH(REPORT_KEYS) == INVENTORY_INTERFACES + 1, "each list has a key");
+static_assert(countof(REPORT_KEYS) == INVENTORY_INTERFACES + 1, "each list has a key");
 
 #define LACKS_EBPF_KEY "lacks_ebpf"
 #define NODES_NAMED_MAX 5
@@ -60,7 +60,7 @@ static bool get_names_on_host(const struct api_daemon *daemon, enum inventory_li
     if (get_names == NULL || source == NULL) {
         return false;
     }
-    ret->n = get_names(source, ret->names, LENGTH(ret->names));
+    ret->n = get_names(source, ret->names, countof(ret->names));
     return ret->n <= INVENTORY_NAMES_MAX;
 }
 
@@ -75,7 +75,7 @@ static bool get_own_inventory(const struct api_daemon *daemon, enum inventory_li
         return true;
     }
     FOR_FIRST(program, INCLUDED_PROGRAMS, INCLUDED_PROGRAMS_N) {
-        if (program->purpose == PURPOSE_ROLE && ret->n < LENGTH(ret->names)) {
+        if (program->purpose == PURPOSE_ROLE && ret->n < countof(ret->names)) {
             ret->names[ret->n++] = program->name;
         }
     }
@@ -109,7 +109,7 @@ void api_put_own_inventory(const struct api_view *view, struct value_arena *aren
     if (does_own_node_lack_ebpf(view->daemon)) {
         value_fill(arena, report, LACKS_EBPF_KEY " %d", true);
     }
-    for (enum inventory_list list = 0; list < LENGTH(REPORT_KEYS); list++) {
+    for (enum inventory_list list = 0; list < countof(REPORT_KEYS); list++) {
         if (!get_own_inventory(view->daemon, list, &inventory)) {
             continue;
         }

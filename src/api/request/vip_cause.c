@@ -47,7 +47,7 @@ static const char *classify_held_vip(const struct api_call *call, int slot)
         /** The router refuses the route of this BGP VIP, or a firewall drops its packets. */
         return "unreachable-route-refused";
     }
-    if (reach >= LENGTH(UNREACHABLE_CODES) || UNREACHABLE_CODES[reach] == NULL) {
+    if (reach >= countof(UNREACHABLE_CODES) || UNREACHABLE_CODES[reach] == NULL) {
         /** The VIP is held, but probes get no reply, and no more precise cause is known. */
         return "unreachable";
     }

@@ -178,7 +178,7 @@ static const char *find_similar_link(const struct table *table, uint64_t nodes, 
     FOR_BITS(slot, nodes) {
         FOR_FIRST(link, table->nodes[slot].links, table->nodes[slot].n_links) {
             const char *candidates[] = {nearest != NULL ? nearest : link->name, link->name};
-            nearest = near_name(word, candidates, LENGTH(candidates));
+            nearest = near_name(word, candidates, countof(candidates));
         }
     }
     return nearest;

@@ -114,9 +114,9 @@ static bool review_name_in_filter(struct review *review, struct objection *objec
 bool review_notification(struct review *review, const struct receiver *before, const struct receiver *after)
 {
     static const enum object_kind FILTERED_TYPES[] = {OBJECT_VIP, OBJECT_GROUP, OBJECT_NODE};
-    _Static_assert(RECEIVER_KEYS_N - RECEIVER_KEY_VIPS == LENGTH(FILTERED_TYPES), "each filter has a type");
+    static_assert(RECEIVER_KEYS_N - RECEIVER_KEY_VIPS == countof(FILTERED_TYPES), "each filter has a type");
 
-    for (size_t i = 0; i < LENGTH(FILTERED_TYPES); i++) {
+    for (size_t i = 0; i < countof(FILTERED_TYPES); i++) {
         const struct attribute *row = &RECEIVER_ATTRIBUTES[RECEIVER_KEY_VIPS + i];
         const char *cursor = attribute_get_string(row, after);
         struct objection objection = {.level = OBJECTION_REFUSES_COMMANDS,

@@ -121,7 +121,7 @@ static void detect_pool_problems(const struct api_call *call, struct problem_lis
     struct problem split =
         make_problem(PROBLEM_BACKEND_ROLE_DUPLICATED, ALERT_SUBJECT_SERVICE, slot, SLOT_NONE);
 
-    for (size_t i = 0; i < LENGTH(FAMILIES); i++) {
+    for (size_t i = 0; i < countof(FAMILIES); i++) {
         uint32_t pool = service_get_backends_of_family(service, FAMILIES[i]);
 
         drained.in_family[i] = pool != 0 && (service_get_non_draining_backends(service) & pool) == 0;

@@ -60,7 +60,7 @@ static const struct session_diagnosis FAULT_DIAGNOSES[] = {
          "enable BFD on the router; if the router requires source ports from 49152, set "
          "net.ipv4.ip_local_port_range to \"49152 65535\" on the node and restart vipd-bgp"},
 };
-_Static_assert(LENGTH(FAULT_DIAGNOSES) == NEIGHBOR_FAULTS_N, "each fault has a diagnosis");
+static_assert(countof(FAULT_DIAGNOSES) == NEIGHBOR_FAULTS_N, "each fault has a diagnosis");
 
 /* The diagnoses of those errors of BIRD for which there is advice. */
 static const struct session_diagnosis ERROR_DIAGNOSES[NEIGHBOR_ERRORS_N] = {

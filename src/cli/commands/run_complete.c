@@ -114,7 +114,7 @@ static void offer_for(struct cli *cli, struct typed typed, const char *what)
 
     typed.rest = comma != NULL ? comma + 1 : typed.rest;
     what += what[0] == '[';
-    for (size_t i = 0; i < LENGTH(places); i++) {
+    for (size_t i = 0; i < countof(places); i++) {
         found = strncmp(what, places[i][0], strlen(places[i][0])) == 0 ? places[i][1] : found;
     }
     if (strncmp(what, "IF", 2) == 0) {

@@ -140,7 +140,7 @@ static int check_named(struct cli *cli)
 {
     static const char *const named[][2] = { { "vip", "vip.show" }, { "node", "node.show" }, { "service", "service.show" } };
 
-    for (size_t i = 0; i < LENGTH(named); i++) {
+    for (size_t i = 0; i < countof(named); i++) {
         const char *name = arguments_option(cli, named[i][0]);
         if (name == NULL) {
             continue;

@@ -201,7 +201,7 @@ static void show_clients(struct metrics *metrics, const struct vipd_value *rows,
             const struct label labels[] = {
                 { "vip", get_text(row, "name") }, { "protocol", get_text(port, "protocol") }, { "port", FORMAT_TEMP("%ju", get_uint(port, "port")) }
             };
-            sample_of(metrics, labels, LENGTH(labels), get_uint(port, key));
+            sample_of(metrics, labels, countof(labels), get_uint(port, key));
         }
     }
 }

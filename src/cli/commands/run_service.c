@@ -26,7 +26,7 @@ static int send_service_definition(struct cli *cli, const char *op, const char *
     struct vipd_value *attributes = vipd_new_map(args);
 
     attribute_options_put(cli, args, attributes, vipd_service_attribute);
-    args_put_lists(cli, args, vipd_args_root(args), BACKEND_EDIT_KEYS, LENGTH(BACKEND_EDIT_KEYS));
+    args_put_lists(cli, args, vipd_args_root(args), BACKEND_EDIT_KEYS, countof(BACKEND_EDIT_KEYS));
     return cli_define(cli, op, "service", args, "set", attributes, success_message);
 }
 

@@ -154,11 +154,11 @@ static const struct setting
 
 const char *setting_name(unsigned i)
 {
-    return i < LENGTH(settings) ? settings[i].name : NULL;
+    return i < countof(settings) ? settings[i].name : NULL;
 }
 
 static const char *const MAPS[] = { "announce", "hold_down", "voters", "timing", "bgp" };
-#define SETTINGS_N (LENGTH(settings))
+#define SETTINGS_N (countof(settings))
 
 /* Converts the text of a setting to the value for the request. A text that is not a valid number is sent as it is, and the
  * daemon reports the error. */
@@ -187,7 +187,7 @@ static struct vipd_value *build_setting_value(struct vipd_args *args, enum setti
 }
 
 /* "announce.count=5" as {key: 5}, into the map that it belongs to. */
-static int put_setting(struct cli *cli, struct vipd_args *args, struct vipd_value *const maps[LENGTH(MAPS)], const char *word)
+static int put_setting(struct cli *cli, struct vipd_args *args, struct vipd_value *const maps[countof(MAPS)], const char *word)
 {
     const char *names[SETTINGS_N];
     const char *equals = strchr(word, '=');
@@ -208,7 +208,7 @@ static int put_setting(struct cli *cli, struct vipd_args *args, struct vipd_valu
             return complain(cli, ERROR_INVALID_ARGUMENT, "arbiter=none removes the arbiter", "the setting arbiter has an empty value");
         }
         struct vipd_value *into = vipd_args_root(args);
-        for (size_t m = 0; m < LENGTH(MAPS); m++) {
+        for (size_t m = 0; m < countof(MAPS); m++) {
             into = setting->map != NULL && streq(setting->map, MAPS[m]) ? maps[m] : into;
         }
         vipd_put(args, into, setting->key, build_setting_value(args, setting->kind, value));
@@ -244,10 +244,10 @@ static bool is_setting_overridden(const struct cli *cli, int index)
 int run_settings_set(struct cli *cli)
 {
     struct vipd_args *args = vipd_args_new();
-    struct vipd_value *maps[LENGTH(MAPS)];
+    struct vipd_value *maps[countof(MAPS)];
     int r = 0;
 
-    FOR_FIRST(map, maps, LENGTH(MAPS)) {
+    FOR_FIRST(map, maps, countof(MAPS)) {
         *map = vipd_new_map(args);
     }
     for (int i = 0; i < cli->n_args && r == 0; i++) {
@@ -255,7 +255,7 @@ int run_settings_set(struct cli *cli)
             r = put_setting(cli, args, maps, cli->args[i]);
         }
     }
-    for (size_t i = 0; i < LENGTH(MAPS); i++) {
+    for (size_t i = 0; i < countof(MAPS); i++) {
         if (vipd_first(maps[i]) != NULL) {
             args_put(args, MAPS[i], maps[i]);
         }

@@ -188,7 +188,7 @@ static char *filled(const struct running *r, const char *word)
     return text;
 }
 
-__attribute__((noreturn)) static void become(const struct running *r, int out)
+[[noreturn]] static void become(const struct running *r, int out)
 {
     char *words[RUNNER_WORDS_MAX + 1] = { NULL };
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC);

@@ -24,7 +24,7 @@ static const char *remedy_of(const char *text)
     };
     size_t len = strlen(text);
 
-    for (size_t i = 0; i < LENGTH(of); i++) {
+    for (size_t i = 0; i < countof(of); i++) {
         const char *error = strerror(of[i].error);
         if (len > strlen(error) && streq(text + len - strlen(error), error)) {
             return of[i].hint;

@@ -147,17 +147,17 @@ const char *phrase_for_move_reason(const struct vipd_value *row)
             return fault->text;
         }
     }
-    return find_phrase(MOVE_REASONS, LENGTH(MOVE_REASONS), get_text(row, "reason"));
+    return find_phrase(MOVE_REASONS, countof(MOVE_REASONS), get_text(row, "reason"));
 }
 
 const char *phrase_for_event_kind(const struct vipd_value *event)
 {
-    return find_phrase(EVENT_KINDS, LENGTH(EVENT_KINDS), get_text(event, "kind"));
+    return find_phrase(EVENT_KINDS, countof(EVENT_KINDS), get_text(event, "kind"));
 }
 
 const char *phrase_for_conflict_outcome(const struct vipd_value *conflict)
 {
-    return find_phrase(CONFLICT_OUTCOMES, LENGTH(CONFLICT_OUTCOMES), get_text(conflict, "outcome"));
+    return find_phrase(CONFLICT_OUTCOMES, countof(CONFLICT_OUTCOMES), get_text(conflict, "outcome"));
 }
 
 const char *phrase_for_clients(const struct vipd_value *vip, char buf[TEXT_SIZE])

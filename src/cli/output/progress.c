@@ -166,7 +166,7 @@ static const char *choose_node_mark(const char *state, bool is_current, bool is_
         return "!";
     }
     if (is_running && turn > 0) {
-        return SPINNER[turn % LENGTH(SPINNER)];
+        return SPINNER[turn % countof(SPINNER)];
     }
     return is_current ? ">" : " ";
 }
@@ -329,7 +329,7 @@ enum node_stage
 static int stage_of(const char *state)
 {
     static const char *const stages[] = { "waiting", "draining", "drained", "running", "returning", "done", "failed" };
-    _Static_assert(LENGTH(stages) == STAGE_SKIPPED, "every stage before STAGE_SKIPPED has a name");
+    static_assert(countof(stages) == STAGE_SKIPPED, "every stage before STAGE_SKIPPED has a name");
 
     for (int i = 0; i < STAGE_SKIPPED; i++) {
         if (streq(stages[i], state)) {

@@ -47,7 +47,7 @@ bool colours(void)
 }
 
 static const char *const escapes[] = { "", "\033[32m", "\033[33m", "\033[31m", "\033[2m" };
-_Static_assert(LENGTH(escapes) == COLOUR_FAINT + 1, "every colour has an escape sequence");
+static_assert(countof(escapes) == COLOUR_FAINT + 1, "every colour has an escape sequence");
 
 const char *coloured(const char *text, enum colour colour, char *buf, size_t size)
 {

@@ -207,7 +207,7 @@ enum colour text_state_colour(const char *state)
         { "skipped", COLOUR_FAINT }, { "running", COLOUR_WARN },  { "paused", COLOUR_WARN }, { "returning", COLOUR_WARN },
     };
 
-    for (size_t i = 0; i < LENGTH(of); i++) {
+    for (size_t i = 0; i < countof(of); i++) {
         if (streq(of[i].state, state)) {
             return of[i].colour;
         }
@@ -325,7 +325,7 @@ static bool date_of(const char *text, int64_t *ret_ms)
     static const char *const formats[] = { "%Y-%m-%d %H:%M:%S", "%Y-%m-%dT%H:%M:%S", "%Y%m%dT%H%M%S", "%Y-%m-%d %H:%M", "%Y-%m-%dT%H:%M",
                                            "%Y-%m-%d" };
 
-    for (size_t i = 0; i < LENGTH(formats); i++) {
+    for (size_t i = 0; i < countof(formats); i++) {
         struct tm tm = { .tm_isdst = -1 };
         const char *rest = strptime(text, formats[i], &tm);
         bool given;

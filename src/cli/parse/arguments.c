@@ -161,9 +161,9 @@ static int set_format(struct cli *cli, const char *value)
     static const char *const names[] = {
         [FORMAT_TABLE] = "table", [FORMAT_WIDE] = "wide", [FORMAT_JSON] = "json", [FORMAT_JSONL] = "jsonl", [FORMAT_YAML] = "yaml",
     };
-    _Static_assert(LENGTH(names) == FORMAT_YAML + 1, "every output format has a name");
+    static_assert(countof(names) == FORMAT_YAML + 1, "every output format has a name");
 
-    for (size_t i = 0; i < LENGTH(names); i++) {
+    for (size_t i = 0; i < countof(names); i++) {
         if (streq(value, names[i])) {
             cli->format = (enum format)i;
             return 0;

@@ -902,5 +902,5 @@ void commands_prepare(void)
     put_attributes(notify_options, vipd_notify_attribute);
     put_attributes(notify_set_options, vipd_notify_attribute);
     commands = table;
-    commands_n = LENGTH(table);
+    commands_n = countof(table);
 }

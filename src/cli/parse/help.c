@@ -66,7 +66,7 @@ void help_overview(FILE *to)
 
     fputs("vipctl queries and changes a vipd cluster through the daemon of any node.\n", to);
     fputs("usage: vipctl COMMAND [OPTION]...\n\nGetting started\n", to);
-    for (size_t i = 0; i < LENGTH(first); i++) {
+    for (size_t i = 0; i < countof(first); i++) {
         int own;
         line_of(to, words_find_command(first[i], NULL, &own));
     }

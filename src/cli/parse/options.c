@@ -36,7 +36,7 @@ bool arguments_duration(const char *text, uint64_t max_ms, uint64_t *ret_ms)
     }
     errno = 0;
     unsigned long long n = strtoull(text, &end, 10);
-    for (size_t i = 0; errno == 0 && i < LENGTH(units); i++) {
+    for (size_t i = 0; errno == 0 && i < countof(units); i++) {
         if (streq(end, units[i].unit)) {
             if (n > max_ms / units[i].ms) {
                 return false;
@@ -295,7 +295,7 @@ static struct vipd_value *yes_of(struct vipd_args *args, const char *given)
 {
     static const char *const words[] = { "yes", "no", "true", "false", "on", "off" };
 
-    for (size_t i = 0; i < LENGTH(words); i++) {
+    for (size_t i = 0; i < countof(words); i++) {
         if (strcasecmp(given, words[i]) == 0) {
             return vipd_new_bool(args, i % 2 == 0);
         }

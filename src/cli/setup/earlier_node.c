@@ -16,7 +16,7 @@
 /* The data directory belongs to the user vipd, so root follows no symbolic link in it. */
 #define SUBDIRECTORY_FLAGS (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
 
-_Static_assert(LENGTH(DATA_FILES) + 2 <= EARLIER_NODE_FILES_MAX, "the configuration and the key need room");
+static_assert(countof(DATA_FILES) + 2 <= EARLIER_NODE_FILES_MAX, "the configuration and the key need room");
 
 /* The files that `vipd --join` creates. */
 static const char *const JOIN_FILES[] = {DATA_FILE_CREDENTIAL, DATA_FILE_VOTERS};

@@ -114,7 +114,7 @@ static void write_config_from_template(FILE *out, const struct host *host, const
             write_yaml_string(out, config->listen);
             fputc('\n', out);
         } else if (!is_peer_entry) {
-            write_template_line(out, values, LENGTH(values), line, len);
+            write_template_line(out, values, countof(values), line, len);
         }
         line += len;
         if (*line == '\n') {

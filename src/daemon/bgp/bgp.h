@@ -38,7 +38,7 @@ void bgp_free(struct bgp *bgp);
  * Sets the paths of BIRD's configuration file and control socket, and the kernel's table for the routes.
  * Returns 0, or -ENAMETOOLONG if the path of the data directory is too long.
  */
-NODISCARD int bgp_open(struct bgp *bgp);
+[[nodiscard]] int bgp_open(struct bgp *bgp);
 
 /* Closes the connection to BIRD. */
 void bgp_close(struct bgp *bgp);

@@ -29,7 +29,7 @@ static bool includes_all_gateways(const struct bgp_gateways *all, const struct b
 static void update_gateways(struct bgp_gateways *used, const struct context *context,
                             const struct gateways *of_host)
 {
-    struct bgp_gateways current = {.n = MIN((unsigned)of_host->n, LENGTH(used->hops))};
+    struct bgp_gateways current = {.n = MIN((unsigned)of_host->n, countof(used->hops))};
     uint64_t now_ms = daemon_now_ms();
 
     for (unsigned i = 0; i < current.n; i++) {

@@ -7,7 +7,6 @@
  * their results.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "table/table.h"

@@ -193,7 +193,7 @@ static void describe_missing_quorum(const struct bootstrap *bootstrap, struct bu
     const char *missing = NULL;
 
     if (consensus != NULL && peers != NULL) {
-        n_servers = MIN(consensus_servers(consensus, servers, LENGTH(servers)), (unsigned)LENGTH(servers));
+        n_servers = MIN(consensus_servers(consensus, servers, countof(servers)), (unsigned)countof(servers));
     }
     FOR_FIRST(server, servers, n_servers) {
         if (server->role != CONSENSUS_VOTER) {

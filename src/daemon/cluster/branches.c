@@ -176,8 +176,8 @@ static void require_new_hellos(void *ud)
         return;
     }
     unsigned n_servers =
-        consensus_servers(raft_node_consensus(branches->deps.raft), servers, LENGTH(servers));
-    FOR_FIRST(server, servers, MIN(n_servers, LENGTH(servers))) {
+        consensus_servers(raft_node_consensus(branches->deps.raft), servers, countof(servers));
+    FOR_FIRST(server, servers, MIN(n_servers, countof(servers))) {
         if (server->id != raft_node_leader(branches->deps.raft)) {
             peers_require_new_hello(peers, server->id, "reconnecting after a takeover");
         }

@@ -10,7 +10,7 @@
 
 #include "wire/report.h"
 
-_Static_assert(CONFIG_KEY_SIZE == TLS_KEY_SIZE && CONFIG_KEYS_MAX == TLS_KEYS_MAX, "a key of the file is a key of the wire");
+static_assert(CONFIG_KEY_SIZE == TLS_KEY_SIZE && CONFIG_KEYS_MAX == TLS_KEYS_MAX, "a key of the file is a key of the wire");
 
 struct channels
 {

@@ -48,7 +48,7 @@ void channels_free(struct channels *channels);
 
 /* Listens on TCP and UDP, and connects to the other members. Returns 0, or a negative errno that has been
  * logged. */
-NODISCARD int channels_open(struct channels *channels);
+[[nodiscard]] int channels_open(struct channels *channels);
 
 /* Sends this node's health report, which the ownership state machine maintains, to the leader. */
 void channels_send_report(struct channels *channels, uint64_t leader);

@@ -24,19 +24,19 @@
 
 /* Reads the credential from its file. If the file is missing or damaged, creates a new credential, and the
  * directory if necessary. Returns 0 or a negative errno. The caller closes `*ret` with credential_close(). */
-NODISCARD int credential_file_open(const char *dir, struct credential **ret);
+[[nodiscard]] int credential_file_open(const char *dir, struct credential **ret);
 
 /*
  * Writes the voters' public keys to their file. The node trusts these keys until it has received the
  * replicated table. Returns 0 or a negative errno.
  */
-NODISCARD int credential_file_write_voters(const char *dir,
-                                           const struct member_credential voters[VOTERS_MAX]);
+[[nodiscard]] int credential_file_write_voters(const char *dir,
+                                               const struct member_credential voters[VOTERS_MAX]);
 
 /* Reads the encoded key pair and the voters' public keys. `ret_voters` is zeroed if they were not stored.
  * Returns 0, -ENOENT if there is no key pair, or another negative errno. */
-NODISCARD int credential_file_read(const char *dir, uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len,
-                                   struct member_credential ret_voters[VOTERS_MAX]);
+[[nodiscard]] int credential_file_read(const char *dir, uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len,
+                                       struct member_credential ret_voters[VOTERS_MAX]);
 
 /* Deletes the file with the key pair and the file with the voters' public keys. */
 void credential_file_remove(const char *dir);
@@ -45,6 +45,6 @@ void credential_file_remove(const char *dir);
  * Runs `vipd --credential`: prints the public key that `vipctl node add --credential` needs. This fails
  * while the daemon is running; the key can then be found in the daemon's log. Returns the exit status.
  */
-NODISCARD int credential_file_print_public_key(const struct config *config);
+[[nodiscard]] int credential_file_print_public_key(const struct config *config);
 
 #endif

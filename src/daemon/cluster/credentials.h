@@ -27,7 +27,7 @@ void credentials_free(struct credentials *credentials);
  * is read from the file that was written when the host joined, or is generated. Returns 0, or a negative
  * errno that has been logged.
  */
-NODISCARD int credentials_open(struct credentials *credentials);
+[[nodiscard]] int credentials_open(struct credentials *credentials);
 
 /* Erases this node's key pair from memory. */
 void credentials_close(struct credentials *credentials);
@@ -64,18 +64,18 @@ void credentials_add_voter_keys_to_reply(const struct credentials *credentials, 
 
 /* Stores the voters' public keys from the reply that this node got when it joined. Returns 0 or a negative
  * errno. */
-NODISCARD int credentials_store_voter_keys(struct credentials *credentials, const struct hello *reply);
+[[nodiscard]] int credentials_store_voter_keys(struct credentials *credentials, const struct hello *reply);
 
 /* Stores the voters' public keys that a known member has listed in its hello, unless this node has keys for
  * them. Returns 0 or a negative errno. */
-NODISCARD int credentials_learn_voter_keys(struct credentials *credentials, const struct hello *hello);
+[[nodiscard]] int credentials_learn_voter_keys(struct credentials *credentials, const struct hello *hello);
 
 /*
  * Signs an invitation with this node's private key, and records this node as the signer. Returns 0, or -EIO
  * if OpenSSL fails.
  */
-NODISCARD int credentials_sign_invitation(const struct credentials *credentials,
-                                          struct invitation *invitation);
+[[nodiscard]] int credentials_sign_invitation(const struct credentials *credentials,
+                                              struct invitation *invitation);
 
 /* Returns whether a current member has signed the invitation, and no node has been removed since. */
 bool credentials_verify_invitation(const struct credentials *credentials,

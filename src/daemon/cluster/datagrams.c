@@ -106,7 +106,7 @@ void datagrams_send_heartbeat_ack(struct datagrams *datagrams, uint64_t to, cons
 /* ----------------------------------------------------------------
  * Datagrams of other members as they come: whose they are, and for which part. */
 
-_Static_assert(DATAGRAM_MAX + SEAL_OVERHEAD == PACKET_MAX && PEERS_SESSIONS_MAX <= DATAGRAM_ALLOW_MAX, "what io/ has room for");
+static_assert(DATAGRAM_MAX + SEAL_OVERHEAD == PACKET_MAX && PEERS_SESSIONS_MAX <= DATAGRAM_ALLOW_MAX, "what io/ has room for");
 
 #define DROPS_TOLD_EVERY_MS 60000
 #define DROPS_NEWS 1000 /* dropped by the kernel since it was last told */
@@ -190,7 +190,7 @@ static bool receive_mark_message(struct datagrams *datagrams, uint64_t id, const
 static void datagrams_received(void *ud, const struct endpoint *from, const void *data, size_t len)
 {
     struct datagrams *datagrams = ud;
-    _Alignas(8) uint8_t plain[PACKET_MAX];
+    alignas(8) uint8_t plain[PACKET_MAX];
     uint64_t id;
 
     if (!datagrams->context->table->cluster_id) {

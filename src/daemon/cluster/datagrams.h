@@ -24,7 +24,7 @@ struct datagrams *datagrams_new(const struct context *context, struct members *m
 void datagrams_free(struct datagrams *datagrams);
 
 /* Binds the UDP socket to the node's listening address. Returns 0 or a negative errno. */
-NODISCARD int datagrams_open(struct datagrams *datagrams);
+[[nodiscard]] int datagrams_open(struct datagrams *datagrams);
 
 /* Closes the socket. */
 void datagrams_close(struct datagrams *datagrams);

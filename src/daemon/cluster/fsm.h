@@ -79,7 +79,7 @@ void fsm_propose_format_switch(struct fsm *fsm);
 void fsm_reserve_vips(struct fsm *fsm, uint32_t n_vips);
 
 /* Starts Raft from `state`. Returns 0 or a negative errno. */
-NODISCARD int fsm_start(struct fsm *fsm, const struct consensus_state *state);
+[[nodiscard]] int fsm_start(struct fsm *fsm, const struct consensus_state *state);
 
 /*
  * Pre-faults the memory that a command of `len` bytes will need. The work is spread over the next iterations
@@ -89,6 +89,6 @@ void fsm_prefault_for_command(struct fsm *fsm, size_t len);
 
 /* Decodes a command into memory that is valid until the next command is decoded or applied.
  * Returns what command_decode() returns. */
-NODISCARD int fsm_decode(struct fsm *fsm, const void *bytes, size_t len, struct command *ret);
+[[nodiscard]] int fsm_decode(struct fsm *fsm, const void *bytes, size_t len, struct command *ret);
 
 #endif

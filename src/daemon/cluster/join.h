@@ -37,6 +37,6 @@ struct join *join_new(const struct context *context, const struct join_deps *dep
 void join_free(struct join *join);
 
 /* Starts to request this node's id from the members. Returns 0, or a negative errno that has been logged. */
-NODISCARD int join_begin(struct join *join);
+[[nodiscard]] int join_begin(struct join *join);
 
 #endif

@@ -30,10 +30,11 @@ void keys_reload(struct keys *keys);
 
 /* Makes this node accept the keys in `file` in addition to the cluster key that it uses. Returns 0, or
  * -EINVAL with an error message if the node would then have three keys. */
-NODISCARD int keys_accept(struct keys *keys, const struct config_keys *file, char error[CONFIG_ERROR_SIZE]);
+[[nodiscard]] int keys_accept(struct keys *keys, const struct config_keys *file,
+                              char error[CONFIG_ERROR_SIZE]);
 
 /* Uses the accepted key with that id from now on. Returns 0, or -ENOENT if this node does not accept it. */
-NODISCARD int keys_use(struct keys *keys, uint64_t id);
+[[nodiscard]] int keys_use(struct keys *keys, uint64_t id);
 
 /* Stops accepting any key but the one in use, and retires the key that a rotation has replaced. */
 void keys_drop_second_key(struct keys *keys);

@@ -4,7 +4,6 @@
 /* Decides whether the datagrams to one member carry DSCP CS6. Some networks drop that mark, so it is used
  * only while the member replies to marked probes (docs/design/transport.md). The functions do no I/O. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define MARKING_RETRY_MS 1000   /* the time between two probes while they get no reply */

@@ -25,8 +25,8 @@ void members_free(struct members *members);
 
 /* Listens for TCP connections of other nodes, as the node with the id `self`. Returns 0 or a negative errno.
  */
-NODISCARD int members_listen(struct members *members, uint64_t self, const struct config_keys *keys,
-                             const struct peers_ops *ops, void *ud);
+[[nodiscard]] int members_listen(struct members *members, uint64_t self, const struct config_keys *keys,
+                                 const struct peers_ops *ops, void *ud);
 
 /*
  * Starts to connect to the members that are listed in the cluster table, in the data directory or in the
@@ -62,7 +62,7 @@ uint64_t members_get_data_directory_id(const struct members *members, uint64_t i
 
 /* Records the id of a peer's data directory at the first contact. Returns 0 or a negative errno. Once Raft
  * runs, this does not wait for the disk: Raft then sends nothing to that peer until the record is written. */
-NODISCARD int members_pin_identity(struct members *members, uint64_t id, uint64_t identity);
+[[nodiscard]] int members_pin_identity(struct members *members, uint64_t id, uint64_t identity);
 
 /* Records the id of a cluster member that is not yet listed in this node's copy of the table. */
 void members_note_unlisted(struct members *members, uint64_t id);

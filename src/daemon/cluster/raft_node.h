@@ -17,8 +17,8 @@ void raft_node_free(struct raft_node *node);
 
 /* Creates Raft and starts it from `state`. It calls `ops` already during the start. Returns 0 or a negative
  * errno. */
-NODISCARD int raft_node_start(struct raft_node *node, const struct consensus_state *state,
-                              const struct consensus_ops *ops, void *ud);
+[[nodiscard]] int raft_node_start(struct raft_node *node, const struct consensus_state *state,
+                                  const struct consensus_ops *ops, void *ud);
 
 /* Returns the instance of Raft, or NULL before raft_node_start(). */
 struct consensus *raft_node_consensus(const struct raft_node *node);

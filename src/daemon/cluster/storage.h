@@ -23,11 +23,11 @@ void storage_free(struct storage *storage);
 
 /* Locks the data directory, and loads Raft's state. Returns 0, or a negative errno that has been logged:
  * -EPERM means that the directory belongs to another node or cluster. */
-NODISCARD int storage_open(struct storage *storage);
+[[nodiscard]] int storage_open(struct storage *storage);
 
 /* Starts the writing thread, and reads the node's id into `ret_self`, which stays unchanged if there is none.
  * Returns 0, or a negative errno that has been logged. */
-NODISCARD int storage_start(struct storage *storage, uint64_t *ret_self);
+[[nodiscard]] int storage_start(struct storage *storage, uint64_t *ret_self);
 
 /* Has storage_stop() delete the log's entries from `index` on. No snapshot may include that entry. */
 void storage_truncate_log_at_close(struct storage *storage, uint64_t index);
@@ -61,7 +61,7 @@ void storage_write(struct storage *storage, struct consensus_job *job);
 void storage_replace_file(struct storage *storage, struct loose_file file);
 
 /* Waits until all values that were set in the store are on the disk. Returns 0 or a negative errno. */
-NODISCARD int storage_flush(struct storage *storage);
+[[nodiscard]] int storage_flush(struct storage *storage);
 
 /* Returns whether this node has bootstrapped or joined a cluster. */
 bool storage_is_member(const struct storage *storage);

@@ -33,7 +33,7 @@ static void probe_family(uint8_t family, const struct connection *connections, u
 void forward_probes_send(struct forward_probes *probes, const struct connection_list *forwards,
                          uint64_t elapsed_ms)
 {
-    if (probes->n_rounds_done == LENGTH(ROUND_STARTS_MS) ||
+    if (probes->n_rounds_done == countof(ROUND_STARTS_MS) ||
         elapsed_ms < ROUND_STARTS_MS[probes->n_rounds_done]) {
         return;
     }

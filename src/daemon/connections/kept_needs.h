@@ -44,7 +44,7 @@ bool kept_needs_is_on_owner(struct kept_needs *needs, const struct addr *vip, co
 
 /* Begins a pass, and examines the connections that this host has opened. There must be a VIP. Returns 0 or
  * -errno. */
-NODISCARD int kept_needs_begin_pass(struct kept_needs *needs);
+[[nodiscard]] int kept_needs_begin_pass(struct kept_needs *needs);
 
 /* Returns whether a connection may stay. If not, the end of the pass resets it. */
 bool kept_needs_judge_connection(struct kept_needs *needs, const struct connection *connection);

@@ -21,10 +21,10 @@ struct port_forwards
 
 /* Lists the open connections to `n` addresses, and sorts `addrs`. The caller frees the items of all lists.
  */
-NODISCARD int port_forwards_list(struct kept_needs *needs, struct addr *addrs, uint32_t n,
-                                 bool with_handshakes, struct port_forwards *ret);
+[[nodiscard]] int port_forwards_list(struct kept_needs *needs, struct addr *addrs, uint32_t n,
+                                     bool with_handshakes, struct port_forwards *ret);
 
 /* Deletes the conntrack entries of those listed connections that are port forwards, and sorts the list. */
-NODISCARD int port_forwards_delete(struct connection_list *list);
+[[nodiscard]] int port_forwards_delete(struct connection_list *list);
 
 #endif

@@ -42,9 +42,9 @@ struct stale_flows_input
 };
 
 /* Deletes the entries, and may reorder the input. Returns 0 or -errno. Only a worker may call it. */
-NODISCARD int stale_flows_delete(struct stale_flows_input *input);
+[[nodiscard]] int stale_flows_delete(struct stale_flows_input *input);
 
 /* Invalidates the cached routes to the IPv6 VIPs that have arrived. The same rules apply. */
-NODISCARD int stale_flows_reroute(struct stale_flows_input *input);
+[[nodiscard]] int stale_flows_reroute(struct stale_flows_input *input);
 
 #endif

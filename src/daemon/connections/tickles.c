@@ -19,7 +19,7 @@
 /* The pauses between the tickle ACKs of one connection. Linux replies to at most two a second. */
 static const uint32_t RETRY_DELAYS_MS[] = {1000, 3000, 9000};
 
-_Static_assert(CONNECTIONS_MAX > UINT16_MAX, "every index that a datagram can name is in the table");
+static_assert(CONNECTIONS_MAX > UINT16_MAX, "every index that a datagram can name is in the table");
 
 struct remote_socket
 {
@@ -183,7 +183,7 @@ static unsigned tickle_current_entry(struct tickles *tickles, uint64_t now_ms)
         pass->n_first_tickles++;
         tickles->n_tickled++;
     }
-    if (entry->n_attempts < LENGTH(RETRY_DELAYS_MS)) {
+    if (entry->n_attempts < countof(RETRY_DELAYS_MS)) {
         entry->due_ms = now_ms + RETRY_DELAYS_MS[entry->n_attempts];
         entry->n_attempts++;
         pass->next_pass_ms = MIN(entry->due_ms, pass->next_pass_ms);

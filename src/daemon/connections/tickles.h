@@ -38,8 +38,8 @@ uint32_t tickles_get_end_index(const struct tickles *tickles, int node);
 const struct connection *tickles_get_kept_connection(const struct tickles *tickles, int node, uint32_t index);
 
 /* Stores updates of the socket table of the node in that slot. Returns 0 or -ENOMEM. */
-NODISCARD int tickles_store_connection_updates(struct tickles *tickles, int node,
-                                               const struct flow_copy *updates, size_t n);
+[[nodiscard]] int tickles_store_connection_updates(struct tickles *tickles, int node,
+                                                   const struct flow_copy *updates, size_t n);
 
 /* Stores a connection that this node has reset, under its index in this node's socket table. Its client gets
  * tickle ACKs if the VIP returns. A `connection` of nullptr clears that index. */

@@ -51,7 +51,7 @@ void requests_free(struct requests *requests);
  * Opens the control socket. While the node has no id, every request is only answered with what the node is
  * waiting for. Returns 0, or a negative errno that has been logged.
  */
-NODISCARD int requests_listen(struct requests *requests);
+[[nodiscard]] int requests_listen(struct requests *requests);
 
 /* Closes the control socket. */
 void requests_stop_listening(struct requests *requests);

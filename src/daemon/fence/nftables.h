@@ -18,8 +18,8 @@ void nftables_inherit(void);
 
 /* Creates the fence, which is not in force yet. Returns 0, or the error of nft_fence_open(). The caller
  * closes the backend, and frees it with free(). */
-NODISCARD int nftables_backend_open(const struct context *context, struct own_report *own_report,
-                                    const struct fence_listener *listener, struct fence_backend **ret);
+[[nodiscard]] int nftables_backend_open(const struct context *context, struct own_report *own_report,
+                                        const struct fence_listener *listener, struct fence_backend **ret);
 
 /* Deletes the tables of earlier processes, for a node that does not use this fence. An error is logged. */
 void nftables_delete_leftovers(void);

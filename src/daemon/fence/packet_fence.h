@@ -24,7 +24,7 @@ void packet_fence_free(struct packet_fence *fence);
  *
  * Returns 0, or a negative errno that has been logged: -EOPNOTSUPP if the host refuses the fence.
  */
-NODISCARD int packet_fence_open(struct packet_fence *fence, bool is_member);
+[[nodiscard]] int packet_fence_open(struct packet_fence *fence, bool is_member);
 
 /* Closes the fence. It stays attached if `has_addresses_left` says that addresses of VIPs remain. The eBPF
  * fence is closed by a job of WORKER_FENCE, which must end before packet_fence_free(). */
@@ -56,7 +56,7 @@ bool packet_fence_is_locked(const struct packet_fence *fence);
 
 /* Returns whether an earlier process has left a fence of this process's kind on every interface that can have
  * one. With the eBPF fence, this function waits for the kernel's rtnl lock. */
-NODISCARD bool packet_fence_has_earlier(const struct packet_fence *fence);
+[[nodiscard]] bool packet_fence_has_earlier(const struct packet_fence *fence);
 
 /*
  * Removes the packet fence of an earlier process if this process has no fence of that kind, because the old
@@ -95,8 +95,8 @@ const char *packet_fence_get_last_error(const struct packet_fence *fence);
 
 /* Sets the VIPs that the fence stops filtering once the daemon and their addresses are gone. Returns 0, or a
  * negative errno that fence_error() describes. */
-NODISCARD int packet_fence_replace_expiring_vips(const struct packet_fence *fence,
-                                                 const struct fence_expiring_vips *vips);
+[[nodiscard]] int packet_fence_replace_expiring_vips(const struct packet_fence *fence,
+                                                     const struct fence_expiring_vips *vips);
 
 /* Tells the fence after which time the addresses that are added or renewed now will have expired. */
 void packet_fence_set_address_lifetime(const struct packet_fence *fence, uint64_t lifetime_ms);

@@ -20,10 +20,10 @@ void vip_links_free(struct vip_links *links);
 /* Follows changes of the VIPs and of the node's interfaces. `fenced` has the addresses in the fence's set, by
  * VIP slot, and `addresses_version` changes whenever they do. Returns 0, or a negative errno that
  * fence_error() describes. */
-NODISCARD int vip_links_update(struct vip_links *links, const struct table *table, const struct addr *fenced,
-                               uint64_t addresses_version);
+[[nodiscard]] int vip_links_update(struct vip_links *links, const struct table *table,
+                                   const struct addr *fenced, uint64_t addresses_version);
 
 /* Follows the forwarding sysctls and the bridge ports of those interfaces. Returns as vip_links_update(). */
-NODISCARD int vip_links_poll_interfaces(struct vip_links *links);
+[[nodiscard]] int vip_links_poll_interfaces(struct vip_links *links);
 
 #endif

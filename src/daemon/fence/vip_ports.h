@@ -11,6 +11,7 @@
 uint64_t vip_ports_hash_inputs(const struct table *table, uint16_t cluster_port);
 
 /* Fills an empty list with the sorted rules of all VIPs. Returns false if memory runs out. */
-NODISCARD bool vip_ports_list_rules(const struct table *table, uint16_t cluster_port, struct port_rules *ret);
+[[nodiscard]] bool vip_ports_list_rules(const struct table *table, uint16_t cluster_port,
+                                        struct port_rules *ret);
 
 #endif

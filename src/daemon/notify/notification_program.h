@@ -25,8 +25,9 @@ struct notification_job
 
 /* Starts the program. Returns 0, -EINVAL if the receiver does not name a program in hooks-dir, or another
  * negative errno. */
-NODISCARD int notification_program_start(const struct context *context, const struct notification_job *job,
-                                         const struct child_ops *ops, void *ud, struct child **ret);
+[[nodiscard]] int notification_program_start(const struct context *context,
+                                             const struct notification_job *job, const struct child_ops *ops,
+                                             void *ud, struct child **ret);
 
 /* Parses the output of vipd-notify after NOTIFY_EXIT_PARTIAL, for a job that had `pending_addresses`. Returns
  * the addresses that are still pending, and advances `*output` to the error message. */

@@ -9,7 +9,7 @@ void quorum_loss_confirm(struct quorum_loss *loss, const uint64_t vips[VIPS_MAX 
 {
     bool has_any = false;
 
-    for (size_t i = 0; i < LENGTH(loss->doubted); i++) {
+    for (size_t i = 0; i < countof(loss->doubted); i++) {
         loss->doubted[i] = vips[i];
         loss->n_ever_doubted += (uint32_t)__builtin_popcountll(vips[i] & ~loss->ever_doubted[i]);
         loss->ever_doubted[i] |= vips[i];

@@ -23,7 +23,7 @@ static const uint8_t FACTS_OF_SOURCE[] = {
     [PORT_SOURCE_NODE_PROBE] = PORT_FACT_PROBE_AT_NODE,
     [PORT_SOURCE_SOCKET] = PORT_FACT_SOCKET | PORT_FACT_WILDCARD_SOCKET,
 };
-static_assert(LENGTH(FACTS_OF_SOURCE) == PORT_SOURCES_N, "each source has a row");
+static_assert(countof(FACTS_OF_SOURCE) == PORT_SOURCES_N, "each source has a row");
 
 static bool is_failure(enum port_sign sign)
 {

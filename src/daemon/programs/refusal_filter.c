@@ -73,7 +73,7 @@ static void collect_addresses(struct filter_job *update, const struct table *tab
 
 static bool has_any_vip(const struct filtered_vips *vips)
 {
-    for (size_t i = 0; i < LENGTH(vips->all); i++) {
+    for (size_t i = 0; i < countof(vips->all); i++) {
         if (vips->all[i] != 0 || vips->paused[i] != 0) {
             return true;
         }

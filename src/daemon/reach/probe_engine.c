@@ -26,7 +26,7 @@ static const struct
     [PROBE_CLASS_ROUTERS] = {.per_second = 40, .burst = 8},
     [PROBE_CLASS_HOSTS] = {.per_second = 10000, .burst = 1000},
 };
-static_assert(LENGTH(LIMITS) == PROBE_CLASS_HOSTS + 1);
+static_assert(countof(LIMITS) == PROBE_CLASS_HOSTS + 1);
 
 /* A probe whose caller has no result yet. */
 struct flight
@@ -44,8 +44,8 @@ struct probe_engine
     int epoll_fd; /* It has all sockets. The data of an event is a flight's token, or an index of `icmp`. */
     uv_poll_t poll;
     struct timer timer;
-    struct echo icmp[2];                     /* by whether the family is IPv6; opened at their first use */
-    uint64_t spent_until_us[LENGTH(LIMITS)]; /* Each class has used its rate up to this time. */
+    struct echo icmp[2];                      /* by whether the family is IPv6; opened at their first use */
+    uint64_t spent_until_us[countof(LIMITS)]; /* Each class has used its rate up to this time. */
     uint16_t sequence;
     unsigned n_flights;
     struct flight flights[FLIGHTS_MAX];
@@ -102,7 +102,7 @@ static void finish_flight(struct probe_engine *engine, struct flight *flight, en
         [PROBE_REFUSED] = "refused", [PROBE_REJECTED] = "icmp-error",
         [PROBE_SILENT] = "timeout",  [PROBE_NOT_SENT] = "cannot-send",
     };
-    static_assert(LENGTH(EVENTS) == PROBE_NOT_SENT + 1);
+    static_assert(countof(EVENTS) == PROBE_NOT_SENT + 1);
     const struct probe_request request = flight->request;
 
     remove_flight(engine, flight);
@@ -142,13 +142,13 @@ static void read_socket(struct probe_engine *engine, struct flight *flight)
 static void receive_answers(struct probe_engine *engine)
 {
     struct epoll_event events[EVENTS_PER_TURN];
-    int n_events = epoll_wait(engine->epoll_fd, events, LENGTH(events), 0);
+    int n_events = epoll_wait(engine->epoll_fd, events, countof(events), 0);
 
     for (int i = 0; i < n_events; i++) {
         uint64_t token = events[i].data.u64;
         struct flight *flight = find_flight(engine, token);
 
-        if (token < LENGTH(engine->icmp)) {
+        if (token < countof(engine->icmp)) {
             echo_receive(&engine->icmp[token], FLIGHTS_MAX, on_echo, engine);
         } else if (flight != nullptr) {
             read_socket(engine, flight);
@@ -309,7 +309,7 @@ bool probe_engine_send(struct probe_engine *engine, const struct probe_request *
 
     struct flight *flight = &engine->flights[engine->n_flights++];
     *flight = (struct flight){.request = *request,
-                              .token = daemon_random() | LENGTH(engine->icmp),
+                              .token = daemon_random() | countof(engine->icmp),
                               .deadline_ms = now_ms + request->timeout_ms,
                               .result = PROBE_SILENT,
                               .fd = -1};

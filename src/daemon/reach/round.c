@@ -22,7 +22,7 @@ static const char *const RESULT_NAMES[] = {
     [REACH_GATEWAY_SILENT] = "gateway-does-not-reply",
     [REACH_MUTE] = "replies-dropped-by-firewall",
 };
-static_assert(LENGTH(RESULT_NAMES) == REACH_LAST + 1);
+static_assert(countof(RESULT_NAMES) == REACH_LAST + 1);
 
 int reach_find_tagged_vip(const struct reach_round *round, uint64_t tag)
 {

@@ -390,7 +390,7 @@ void self_check_poll(struct self_check *check)
     unsigned n_faults = 0;
 
     /* One poll() is cheaper than reading the two queues of each socket, which are usually empty. */
-    if (poll(polled, LENGTH(polled), 0) > 0) {
+    if (poll(polled, countof(polled), 0) > 0) {
         FOR_ALL(socket, check->sockets) {
             echo_receive(socket, RETRIES_PER_TICK, on_retry, check);
         }

@@ -12,7 +12,7 @@ struct self_check *self_check_new(struct reach_round *round, const struct link_c
 void self_check_free(struct self_check *check);
 
 /* Opens the sockets for the retried echo requests of other nodes. Returns 0 if one is open, or -errno. */
-NODISCARD int self_check_open(struct self_check *check);
+[[nodiscard]] int self_check_open(struct self_check *check);
 
 /* Checks the VIPs that are due in this tick. */
 void self_check_poll(struct self_check *check);

@@ -33,7 +33,7 @@ struct observed_role
     uint64_t changed; /* the log index of the last change of the check or service */
     uint64_t since_ms[NODES_MAX];
 };
-_Static_assert(BACKENDS_MAX <= NODES_MAX, "since_ms has room for the backends of a service");
+static_assert(BACKENDS_MAX <= NODES_MAX, "since_ms has room for the backends of a service");
 
 struct observed_alarms
 {

@@ -6,7 +6,6 @@
  * called its verdict. The functions do no I/O.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "api/service/service.h"

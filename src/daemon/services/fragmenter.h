@@ -11,7 +11,7 @@
 struct fragmenter;
 
 /* Starts to serve `balance`, which must stay open until fragmenter_close(). Returns 0 or a negative errno. */
-NODISCARD int fragmenter_open(struct fragmenter **ret, uv_loop_t *loop, const struct balance *balance);
+[[nodiscard]] int fragmenter_open(struct fragmenter **ret, uv_loop_t *loop, const struct balance *balance);
 
 /* Stops and frees the fragmenter, which may be NULL. */
 void fragmenter_close(struct fragmenter *fragmenter);

@@ -7,8 +7,8 @@
 #include "table/bgp.h"
 #include "table/service/service_pool.h"
 
-_Static_assert(BALANCE_SERVICES_MAX == SERVICES_MAX && BALANCE_BACKENDS_MAX == BACKENDS_MAX,
-               "the maps have room for everything that the table can have");
+static_assert(BALANCE_SERVICES_MAX == SERVICES_MAX && BALANCE_BACKENDS_MAX == BACKENDS_MAX,
+              "the maps have room for everything that the table can have");
 
 struct service_maps
 {

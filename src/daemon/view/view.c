@@ -146,7 +146,7 @@ static unsigned count(struct view_source *r)
     };
 
     memcpy(r->counters, counters, sizeof counters);
-    return LENGTH(counters);
+    return countof(counters);
 }
 
 /* Returns what a node without a table waits for, or "" if the node has a table. */

@@ -43,7 +43,7 @@ struct addresses *addresses_new(const struct context *context, const struct addr
 void addresses_free(struct addresses *addresses);
 
 /* Opens the sockets for announcements, and starts the renewals. Returns 0 or a negative errno. */
-NODISCARD int addresses_open(struct addresses *addresses);
+[[nodiscard]] int addresses_open(struct addresses *addresses);
 
 /* Closes the sockets for announcements. The addresses stay. */
 void addresses_close(struct addresses *addresses);

@@ -20,7 +20,7 @@ void adopt_free(struct adopt *adopt);
  *
  * Returns 0, or a negative errno after it has stopped the daemon.
  */
-NODISCARD int adopt_open(struct adopt *adopt, bool is_member);
+[[nodiscard]] int adopt_open(struct adopt *adopt, bool is_member);
 
 /* Removes the addresses that adopt_open() has kept. Call it only before the table has caught up. */
 void adopt_remove_earlier_addresses(struct adopt *adopt);

@@ -138,8 +138,8 @@ bool conflict_find_next_client(const struct conflict_detector *detector, uint16_
             return true;
         }
     }
-    for (size_t index = *cursor - LINK_HOPS_MAX; index < LENGTH(detector->uses); index++) {
-        const uint8_t *found = memchr(detector->vip_hashes + index, hash_vip_address(addr), LENGTH(detector->uses) - index);
+    for (size_t index = *cursor - LINK_HOPS_MAX; index < countof(detector->uses); index++) {
+        const uint8_t *found = memchr(detector->vip_hashes + index, hash_vip_address(addr), countof(detector->uses) - index);
         if (found == NULL) {
             return false;
         }

@@ -27,7 +27,7 @@ struct conflict_detector *conflict_new(const struct context *context, const stru
 void conflict_free(struct conflict_detector *detector);
 
 /* Opens the packet sockets. Returns 0 or a negative errno. */
-NODISCARD int conflict_open(struct conflict_detector *detector);
+[[nodiscard]] int conflict_open(struct conflict_detector *detector);
 
 /* Stops receiving and probing. */
 void conflict_close(struct conflict_detector *detector);

@@ -25,7 +25,7 @@ void host_free(struct host *host);
 
 /* Reads the routes and rules for the first time, before the event loop runs. Returns 0 or a negative
  * errno. */
-NODISCARD int host_open(struct host *host);
+[[nodiscard]] int host_open(struct host *host);
 
 /* Stops the module's jobs. It restores the host's sysctls, unless they are to stay for the next process. */
 void host_close(struct host *host, bool keeps_sysctls);

@@ -59,12 +59,12 @@ void kernel_free(struct kernel *kernel);
 
 /* Opens the netlink adapter, which the caller stores in the context and closes after kernel_close().
  * Returns 0, or a negative errno that has been logged. */
-NODISCARD int kernel_open_netlink(struct kernel *kernel, struct netlink **ret);
+[[nodiscard]] int kernel_open_netlink(struct kernel *kernel, struct netlink **ret);
 
 /* Opens the modules of vip/ and fence/, and adopts or removes what an earlier daemon process left in the
  * kernel. `is_member` says whether the data directory belongs to a cluster. Returns 0, or a negative errno
  * that has been logged. */
-NODISCARD int kernel_open(struct kernel *kernel, bool is_member);
+[[nodiscard]] int kernel_open(struct kernel *kernel, bool is_member);
 
 /* Makes the packet fence drop all traffic of VIPs, and removes all VIP addresses before it returns. If the
  * daemon is about to restart, the function leaves both as they are, for the next process. */

@@ -19,7 +19,7 @@ static struct link_drops *find_or_add_drops(struct link_flaps *flaps, const char
             entry = drops;
         }
     }
-    if (flaps->n_links < LENGTH(flaps->links)) {
+    if (flaps->n_links < countof(flaps->links)) {
         entry = &flaps->links[flaps->n_links];
         flaps->n_links++;
     }

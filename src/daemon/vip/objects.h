@@ -4,7 +4,6 @@
 /* Decides which routes and rules a VIP needs besides its address. The functions are pure; vip/routes.c puts
  * their results into the kernel. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "io/net/route.h"

@@ -489,7 +489,7 @@ static void resolve_configured_route(const struct object_owner *owner, struct ga
     }
 }
 
-_Static_assert(GATEWAYS_MAX <= VIP_HOPS_MAX, "a route has room for all gateways");
+static_assert(GATEWAYS_MAX <= VIP_HOPS_MAX, "a route has room for all gateways");
 
 /* Copies the VIP's newest default route on the interface to `ret`. Returns false if it has none. */
 static bool find_known_default_route(const struct object_owner *owner, int ifindex, struct kernel_object *ret)

@@ -11,8 +11,8 @@ void sweep_delete_bypasses(void);
 
 /* Deletes the routes and rules that neither another module maintains, nor have one of these digests (see
  * gateway.h). Returns false if the requester is busy, so that the call has to be repeated. */
-NODISCARD bool sweep_delete_unlisted(const struct context *context, const uint64_t *digests,
-                                     size_t n_digests);
+[[nodiscard]] bool sweep_delete_unlisted(const struct context *context, const uint64_t *digests,
+                                         size_t n_digests);
 
 /* Deletes all routes and rules. After an error, the next start or `vipd --clean` deletes the rest. */
 void sweep_delete_all(const struct context *context);

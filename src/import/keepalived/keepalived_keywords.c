@@ -242,7 +242,7 @@ const struct keyword_row *keyword_find(enum ka_block block_kind, const char *nam
 
 bool import_get_keyword_row(size_t i, const char **ret_names, const char **ret_instead)
 {
-    if (i >= LENGTH(KEYWORD_ROWS)) {
+    if (i >= countof(KEYWORD_ROWS)) {
         return false;
     }
     *ret_names = KEYWORD_ROWS[i].names;

@@ -15,7 +15,7 @@
 
 static const char *const MAP_NAMES[] = {
     [BALANCE_FLOWS] = "flows", [BALANCE_REPLIES] = "replies", [BALANCE_TOTALS] = "totals"};
-_Static_assert(LENGTH(MAP_NAMES) == BALANCE_TABLES_N, "every inherited map has a name");
+static_assert(countof(MAP_NAMES) == BALANCE_TABLES_N, "every inherited map has a name");
 
 void balance_close_inherited_maps(struct balance_tables *tables)
 {
@@ -151,7 +151,7 @@ static int resize_lru_maps(const struct balance_bpf *skeleton)
     struct bpf_map *const maps[] = {skeleton->maps.flows, skeleton->maps.replies, skeleton->maps.fragments,
                                     skeleton->maps.sticky, skeleton->maps.outgoing};
 
-    for (size_t i = 0; i < LENGTH(maps); i++) {
+    for (size_t i = 0; i < countof(maps); i++) {
         uint32_t size = balance_compute_lru_size(bpf_map__max_entries(maps[i]), libbpf_num_possible_cpus());
         int err = bpf_map__set_max_entries(maps[i], size);
         if (err) {

@@ -149,8 +149,8 @@ void balance_close_inherited_maps(struct balance_tables *tables);
  * Returns 0, -EPERM, -EOPNOTSUPP if the kernel is older than Linux 6.1, -ENOMEM or another negative errno.
  * It takes about 100 ms, mostly to allocate the maps, so do not call it on the event loop.
  */
-NODISCARD int balance_open(struct balance **ret, const struct fence *fence,
-                           const struct balance_tables *earlier);
+[[nodiscard]] int balance_open(struct balance **ret, const struct fence *fence,
+                               const struct balance_tables *earlier);
 
 /* Gets the descriptors of the maps to keep for the next run of the daemon. `balance` still owns them. */
 void balance_get_persistent_map_fds(const struct balance *balance, struct balance_tables *ret);
@@ -168,7 +168,7 @@ int balance_close(struct balance *balance, bool remove);
  * Detaches the load balancer's eBPF programs from every interface, whichever daemon process attached them.
  * This is for uninstalling vipd. Returns 0 or a negative errno.
  */
-NODISCARD int balance_detach_all(void);
+[[nodiscard]] int balance_detach_all(void);
 
 /*
  * Attaches the eBPF programs to the ingress and egress of `dev`, after the packet fence, which must already
@@ -179,10 +179,10 @@ NODISCARD int balance_detach_all(void);
  *
  * Returns 0, -ENODEV or another negative errno.
  */
-NODISCARD int balance_attach(struct balance *balance, const char *dev);
+[[nodiscard]] int balance_attach(struct balance *balance, const char *dev);
 /* Checks that this daemon's programs directly follow the packet fence at the ingress and egress of `dev`.
  * Returns 0 if they do, else FENCE_ABSENT, FENCE_BEHIND, -ENODEV or another negative errno. */
-NODISCARD int balance_check_attached(const struct balance *balance, const char *dev);
+[[nodiscard]] int balance_check_attached(const struct balance *balance, const char *dev);
 
 /* Makes open sockets of this host look up their routes again after IPv6 VIPs have moved here. Call it once a
  * second. */
@@ -193,7 +193,7 @@ bool balance_has_arrived_vips(const struct balance *balance);
 /* Takes over the open connections of masqueraded clients behind this host, such as containers, to VIPs that
  * have just moved here. Returns 0 or a negative errno. It waits for a conntrack dump, so do not call it on
  * the event loop. */
-NODISCARD int balance_adopt_masqueraded_flows(struct balance *balance);
+[[nodiscard]] int balance_adopt_masqueraded_flows(struct balance *balance);
 
 /* A node of the cluster, possibly this one. The packets that it forwards as a VIP's owner are recognised by
  * the MAC addresses of its interfaces. */
@@ -207,7 +207,7 @@ struct balance_node
 /* Sets the nodes of the cluster, at most NODES_MAX. An unused entry has no addresses and no MAC addresses.
  * Call it before balance_set_services(), which depends on the nodes. Returns the same results as
  * balance_set_services(). */
-NODISCARD int balance_set_nodes(struct balance *balance, const struct balance_node *nodes, size_t n);
+[[nodiscard]] int balance_set_nodes(struct balance *balance, const struct balance_node *nodes, size_t n);
 
 /*
  * An address of this host that is not a VIP, with its prefix length. The subnets are used to find the
@@ -223,7 +223,7 @@ struct subnet
 
 #define BALANCE_SUBNETS_MAX 2048
 /* Sets this host's subnets, and reads the MTUs of their interfaces. Returns 0 or a negative errno. */
-NODISCARD int balance_set_subnets(struct balance *balance, const struct subnet *subnets, size_t n);
+[[nodiscard]] int balance_set_subnets(struct balance *balance, const struct subnet *subnets, size_t n);
 
 /* One next hop of a route of this host. */
 struct balance_route
@@ -249,7 +249,7 @@ struct balance_routes
 bool balance_add_route(struct balance_routes *routes, const struct balance_route *route);
 /* Appends the kernel's routes to the list, and sorts it. Returns 0 or a negative errno. It may wait for the
  * kernel's rtnl lock, so do not call it on the event loop. */
-NODISCARD int balance_read_routes(struct balance_routes *routes);
+[[nodiscard]] int balance_read_routes(struct balance_routes *routes);
 
 struct balance_vip_interface
 {
@@ -267,11 +267,11 @@ uint32_t balance_find_unselected_table(const struct balance_routes *routes,
 /* Makes replies follow the routes that balance_read_routes() has read. Without routes, or after an overflow,
  * a reply leaves through the interface on which its client's packets arrive. Returns 0 or a negative errno.
  */
-NODISCARD int balance_set_routes(struct balance *balance, const struct balance_routes *routes);
+[[nodiscard]] int balance_set_routes(struct balance *balance, const struct balance_routes *routes);
 
 /* Begins to receive the packets that must be fragmented. Returns a descriptor that is readable while one is
  * waiting, or a negative errno. `balance` still owns the descriptor. */
-NODISCARD int balance_open_oversized_packets(const struct balance *balance);
+[[nodiscard]] int balance_open_oversized_packets(const struct balance *balance);
 /* Fragments the waiting packets, for about `within_us` at most. Only the event loop may call it. */
 void balance_fragment_oversized_packets(const struct balance *balance, uint32_t within_us);
 
@@ -288,7 +288,8 @@ void balance_fragment_oversized_packets(const struct balance *balance, uint32_t 
  *
  * Returns 0, -EINVAL, -ENOSPC, -ENOMEM or another negative errno. After an error the maps are partly updated,
  * and the caller must set the services again. */
-NODISCARD int balance_set_services(struct balance *balance, const struct balance_service *services, size_t n);
+[[nodiscard]] int balance_set_services(struct balance *balance, const struct balance_service *services,
+                                       size_t n);
 
 /* Returns whether connections of a removed VIP, port or backend are being reset. If so, call
  * balance_count_and_probe_flows() soon, because it triggers the resets. */
@@ -296,8 +297,8 @@ bool balance_has_pending_resets(const struct balance *balance);
 
 /* Changes the state of one VIP immediately. A VIP without services is ignored. Returns 0 or a negative errno.
  */
-NODISCARD int balance_set_vip_state(struct balance *balance, const struct addr *vip,
-                                    enum balance_state state);
+[[nodiscard]] int balance_set_vip_state(struct balance *balance, const struct addr *vip,
+                                        enum balance_state state);
 /* Returns the interface of a VIP that has services, or 0. */
 unsigned balance_get_vip_ifindex(const struct balance *balance, const struct addr *vip);
 /*
@@ -306,18 +307,18 @@ unsigned balance_get_vip_ifindex(const struct balance *balance, const struct add
  * owner. The caller must first delete the VIP's neighbour entry on the interface balance_get_vip_ifindex(),
  * because that entry may have the MAC address of an earlier owner. Returns 0 or a negative errno.
  */
-NODISCARD int balance_hand_over_vip(struct balance *balance, const struct addr *vip);
+[[nodiscard]] int balance_hand_over_vip(struct balance *balance, const struct addr *vip);
 
 /* Arranges that a TCP connection from `own`, an address and port of this host, to `backend` arrives there
  * addressed to `vip`. A health check uses this to test that a backend in mode direct has the VIP. Call it
  * before the first packet is sent. Returns 0, -EADDRINUSE if the caller must try another port, or another
  * negative errno. */
-NODISCARD int balance_redirect_health_check(struct balance *balance, const struct endpoint *own,
-                                            const struct endpoint *backend, const struct endpoint *vip);
+[[nodiscard]] int balance_redirect_health_check(struct balance *balance, const struct endpoint *own,
+                                                const struct endpoint *backend, const struct endpoint *vip);
 
 /* Sends the next new TCP connection of its service and address family to a backend that `is_on_trial`. `seed`
  * is that of the service. Returns 0 or a negative errno. */
-NODISCARD int balance_offer_trial(struct balance *balance, const struct endpoint *at, uint64_t seed);
+[[nodiscard]] int balance_offer_trial(struct balance *balance, const struct endpoint *at, uint64_t seed);
 
 /* The evidence that a backend answers nobody. The times are those of CLOCK_BOOTTIME. */
 struct balance_silence
@@ -376,8 +377,9 @@ struct balance_dead_flows
  * Returns 0, -ENOMEM or another negative errno. It reads the whole flow map, which takes 35 ms for 100,000
  * flows, so do not call it on the event loop.
  */
-NODISCARD int balance_count_and_probe_flows(struct balance *balance, struct balance_count *backends, size_t n,
-                                            struct balance_dead_flows *silent, size_t *ret_known);
+[[nodiscard]] int balance_count_and_probe_flows(struct balance *balance, struct balance_count *backends,
+                                                size_t n, struct balance_dead_flows *silent,
+                                                size_t *ret_known);
 
 /* The following functions synchronise flows with other nodes. */
 
@@ -385,21 +387,22 @@ typedef void balance_flow_callback(void *ud, const struct flow_copy *flow);
 
 /* Calls `each` for every flow that has begun or ended since the last call, for at most `within_us`. Returns
  * 0, 1 if the time ran out and more events may be waiting, or a negative errno. */
-NODISCARD int balance_poll_flow_events(struct balance *balance, balance_flow_callback *each, void *ud,
-                                       uint32_t within_us);
+[[nodiscard]] int balance_poll_flow_events(struct balance *balance, balance_flow_callback *each, void *ud,
+                                           uint32_t within_us);
 /* Calls `each` for every open flow. Returns 0, -ENOMEM or another negative errno. It reads the whole flow
  * map, so do not call it on the event loop. */
-NODISCARD int balance_export_open_flows(const struct balance *balance, balance_flow_callback *each, void *ud);
+[[nodiscard]] int balance_export_open_flows(const struct balance *balance, balance_flow_callback *each,
+                                            void *ud);
 /* Stores at most FLOWS_MAX flows received from another node, so that they continue here if their VIP moves
  * here. Flows of unknown backends are ignored. Returns 0 or a negative errno. */
-NODISCARD int balance_import_flows(struct balance *balance, const struct flow_copy *flows, size_t n);
+[[nodiscard]] int balance_import_flows(struct balance *balance, const struct flow_copy *flows, size_t n);
 /*
  * Marks `*n` flows of VIPs held here as ended. The flows were either found dead by
  * balance_count_and_probe_flows(), or reported by the node of their backend, because this node does not see
  * that backend's replies. On return, `flows` and `*n` contain only the flows that were open before the call.
  * Returns 0 or a negative errno.
  */
-NODISCARD int balance_end_flows(struct balance *balance, struct flow_copy *flows, size_t *n);
+[[nodiscard]] int balance_end_flows(struct balance *balance, struct flow_copy *flows, size_t *n);
 
 /* A node remembers this many flows. Beyond that it evicts those that have been idle longest. */
 #define BALANCE_FLOW_CAPACITY 131072
@@ -416,6 +419,6 @@ struct balance_stats
     uint64_t unreadable;  /* packets dropped because they were truncated or could not be forwarded */
 };
 /* Reads the counters of the programs. Returns 0 or a negative errno. */
-NODISCARD int balance_read_stats(const struct balance *balance, struct balance_stats *ret);
+[[nodiscard]] int balance_read_stats(const struct balance *balance, struct balance_stats *ret);
 
 #endif

@@ -159,7 +159,7 @@ static int scan_open_flows(const struct balance *balance, flow_visitor *visit, v
     }
 }
 
-_Static_assert(BALANCE_FLOW_CAPACITY == BALANCE_FLOWS_MAX, "one limit");
+static_assert(BALANCE_FLOW_CAPACITY == BALANCE_FLOWS_MAX, "one limit");
 
 struct flow_tally
 {
@@ -481,7 +481,7 @@ static int read_backend_counters(const struct balance *balance, struct balance_c
     count->lacks_route = false;
     /* A backend without an entry has had no flows. */
     (void)bpf_map_lookup_elem(MAP_FD(balance, totals), &id, &count->total);
-    int err = fence_sum_per_cpu_counters(MAP_FD(balance, traffic), &id, traffic, LENGTH(traffic));
+    int err = fence_sum_per_cpu_counters(MAP_FD(balance, traffic), &id, traffic, countof(traffic));
     count->packets = traffic[0];
     count->bytes = traffic[1];
     return err;

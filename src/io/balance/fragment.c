@@ -49,7 +49,7 @@ static void send_fragment(void *ud, const uint8_t *header, size_t header_len, co
     struct iovec parts[] = {
         {sender->ethernet, ETH_HLEN}, {(void *)header, header_len}, {(void *)data, data_len}};
     const struct msghdr message = {
-        .msg_name = &lo, .msg_namelen = sizeof lo, .msg_iov = parts, .msg_iovlen = LENGTH(parts)};
+        .msg_name = &lo, .msg_namelen = sizeof lo, .msg_iov = parts, .msg_iovlen = countof(parts)};
 
     (void)!sendmsg(sender->fd, &message, 0); /* A failure is like a lost packet. */
 }
@@ -70,11 +70,11 @@ static bool has_partial_checksum(struct msghdr *message)
 static bool fragment_next_packet(int fd)
 {
     static uint8_t packet[sizeof(struct ip6_hdr) + UINT16_MAX]; /* Only the event loop calls this function. */
-    _Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(struct tpacket_auxdata))];
+    alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(struct tpacket_auxdata))];
     struct fragment_sender sender = {.fd = fd};
     struct iovec parts[] = {{sender.ethernet, ETH_HLEN}, {packet, sizeof packet}};
     struct msghdr message = {.msg_iov = parts,
-                             .msg_iovlen = LENGTH(parts),
+                             .msg_iovlen = countof(parts),
                              .msg_control = control,
                              .msg_controllen = sizeof control};
 

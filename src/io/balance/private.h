@@ -19,8 +19,8 @@
 
 struct map_entry
 {
-    _Alignas(8) uint8_t key[SHADOW_KEY_MAX];     /* padded with zeros */
-    _Alignas(8) uint8_t value[SHADOW_VALUE_MAX]; /* padded with zeros */
+    alignas(8) uint8_t key[SHADOW_KEY_MAX];     /* padded with zeros */
+    alignas(8) uint8_t value[SHADOW_VALUE_MAX]; /* padded with zeros */
     /* insertion order; of two entries with equal keys the first is kept */
     uint32_t order;
 };
@@ -87,10 +87,10 @@ struct balance
     int inject_fd; /* packet socket for probes, resets and ICMP errors; -1 if it could not be opened */
 };
 
-_Static_assert(offsetof(struct balance, greedy) == offsetof(struct balance, maps[SHADOW_MAPS_N - 1]) &&
-                   offsetof(struct balance, pool_hashes) ==
-                       offsetof(struct balance, greedy) + sizeof(struct shadow_map),
-               "SHADOW_MAPS_N counts the shadow maps");
+static_assert(offsetof(struct balance, greedy) == offsetof(struct balance, maps[SHADOW_MAPS_N - 1]) &&
+                  offsetof(struct balance, pool_hashes) ==
+                      offsetof(struct balance, greedy) + sizeof(struct shadow_map),
+              "SHADOW_MAPS_N counts the shadow maps");
 
 #define MAP_SET_VALUE (&(const uint32_t){1}) /* the value of every entry in a map that is used as a set */
 
@@ -107,7 +107,7 @@ uint32_t balance_compute_lru_size(uint32_t capacity, int n_cpus);
 struct shadow_map shadow_map_create(const struct bpf_map *map);
 
 /* Adds an entry to the desired content of the map. Returns 0 or -ENOMEM. */
-NODISCARD int shadow_map_add(struct shadow_map *map, const void *key, const void *value);
+[[nodiscard]] int shadow_map_add(struct shadow_map *map, const void *key, const void *value);
 
 typedef bool shadow_map_retainer(const struct shadow_map *map, const void *key, void *value, uint32_t now_s);
 
@@ -116,22 +116,23 @@ typedef bool shadow_map_retainer(const struct shadow_map *map, const void *key, 
  * as `retain` returns true for it. `retain` may change the value. Call this before shadow_map_write().
  * Returns the number of kept entries, or -ENOMEM.
  */
-NODISCARD int shadow_map_retain_removed(struct shadow_map *map, shadow_map_retainer *retain, uint32_t now_s);
+[[nodiscard]] int shadow_map_retain_removed(struct shadow_map *map, shadow_map_retainer *retain,
+                                            uint32_t now_s);
 
 /* Returns whether `key` is desired. Only a shadow_map_retainer may call this, with its argument `map`. */
 bool shadow_map_is_desired(const struct shadow_map *map, const void *key);
 
 /* Writes the desired entries that are new or changed. If a key was added twice, the first value counts.
  * Returns 0 or a negative errno, after which the content of the BPF map is unknown. */
-NODISCARD int shadow_map_write(struct shadow_map *map);
+[[nodiscard]] int shadow_map_write(struct shadow_map *map);
 
 /* Deletes the entries that are not desired from the BPF map, and empties the desired content. Call this after
  * shadow_map_write(). Returns 0 or a negative errno. */
-NODISCARD int shadow_map_delete_stale(struct shadow_map *map);
+[[nodiscard]] int shadow_map_delete_stale(struct shadow_map *map);
 
 /* Calls shadow_map_write() and shadow_map_delete_stale(). The desired content is empty afterwards, even after
  * an error. Returns 0 or a negative errno. */
-NODISCARD int shadow_map_commit(struct shadow_map *map);
+[[nodiscard]] int shadow_map_commit(struct shadow_map *map);
 
 /* Empties the desired content without writing it. */
 void shadow_map_discard(struct shadow_map *map);
@@ -148,7 +149,7 @@ struct route
 };
 
 /* Looks up the kernel's route to an address. Returns 0, even if there is no route, or a negative errno. */
-NODISCARD int route_find(const struct addr *to, struct route *ret);
+[[nodiscard]] int route_find(const struct addr *to, struct route *ret);
 
 /* Returns whether one route of this host, other than a default route, leads to both addresses. */
 bool reply_routes_is_same_inner_network(const struct balance *balance, const struct addr *a,
@@ -320,7 +321,7 @@ void local_schedule_route_refresh(struct balance *balance);
  * Reads the load balancer's tc filters at the ingress or egress of an interface, including those that an
  * earlier daemon process attached. Returns 0 or a negative errno.
  */
-NODISCARD int balance_read_filters(const char *dev, unsigned ifindex, enum fence_side side,
-                                   struct fence_hook *ret);
+[[nodiscard]] int balance_read_filters(const char *dev, unsigned ifindex, enum fence_side side,
+                                       struct fence_hook *ret);
 
 #endif

@@ -13,7 +13,7 @@
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 
-_Static_assert(3 * BALANCE_ROUTES_MAX <= BALANCE_ROUTE_ENTRIES_MAX, "a route has up to three entries");
+static_assert(3 * BALANCE_ROUTES_MAX <= BALANCE_ROUTE_ENTRIES_MAX, "a route has up to three entries");
 
 bool balance_add_route(struct balance_routes *routes, const struct balance_route *route)
 {

@@ -14,10 +14,10 @@
 
 #include "placement/slots.h"
 
-_Static_assert(BALANCE_TABLES_MAX == 2 * BALANCE_SERVICES_MAX, "a table of slots for each address family");
-_Static_assert(BALANCE_POOL_MAX == BALANCE_BACKENDS_MAX && SLOTS_BACKENDS_MAX == BALANCE_BACKENDS_MAX,
-               "one limit");
-_Static_assert(BALANCE_SLOT_WORDS * 8 >= SLOTS_N, "room for all slots");
+static_assert(BALANCE_TABLES_MAX == 2 * BALANCE_SERVICES_MAX, "a table of slots for each address family");
+static_assert(BALANCE_POOL_MAX == BALANCE_BACKENDS_MAX && SLOTS_BACKENDS_MAX == BALANCE_BACKENDS_MAX,
+              "one limit");
+static_assert(BALANCE_SLOT_WORDS * 8 >= SLOTS_N, "room for all slots");
 
 /*
  * After a planned move of a VIP, its old owner passes packets to the new owner for this long, so that all

@@ -86,7 +86,7 @@ static void note_unanswered_client(struct silence_pass *pass, uint16_t client)
             return;
         }
     }
-    if (pass->n_clients < LENGTH(pass->clients)) {
+    if (pass->n_clients < countof(pass->clients)) {
         pass->clients[pass->n_clients] = client;
         pass->n_clients++;
     }

@@ -24,6 +24,6 @@ bool bird_include_parse_line(const char *line, char ret_pattern[PATH_MAX], const
  * Copies the file at the absolute `path` into `directory`, and blocks meanwhile. If a file cannot be read,
  * its copy includes the original, so that BIRD reports the error. Returns 0, or -errno if writing has failed.
  */
-NODISCARD int bird_include_copy(const char *path, const char *directory);
+[[nodiscard]] int bird_include_copy(const char *path, const char *directory);
 
 #endif

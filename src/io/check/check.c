@@ -314,7 +314,7 @@ static int connect_to_target(struct check_run *run, const struct check_job *job)
 
 static void make_http_query(const struct check_spec *spec, const struct target *target, struct http_query *ret)
 {
-    _Static_assert(sizeof(check_text) <= HTTP_TEXT_SIZE && CHECK_TARGET_SIZE <= HTTP_TEXT_SIZE, "nothing is truncated");
+    static_assert(sizeof(check_text) <= HTTP_TEXT_SIZE && CHECK_TARGET_SIZE <= HTTP_TEXT_SIZE, "nothing is truncated");
 
     if (spec->host[0] != '\0') {
         TEXT_COPY(ret->host, spec->host);

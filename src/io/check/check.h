@@ -42,7 +42,7 @@ struct check_ops
 
 /* Starts a run, which is in *place for as long as anything of it is left: that may be long, where what it looked at does not answer even to being given up
  * (a file on a dead server, a process that cannot be killed). *place must be NULL. Returns 0 or -ENOMEM. */
-NODISCARD int check_start(struct check_run **place, uv_loop_t *loop, const struct check_job *job, const struct check_ops *ops, void *ud);
+[[nodiscard]] int check_start(struct check_run **place, uv_loop_t *loop, const struct check_job *job, const struct check_ops *ops, void *ud);
 
 /* Gives up the run in *place, if there is one; nothing comes any more. */
 void check_abandon(struct check_run **place);

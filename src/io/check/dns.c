@@ -80,7 +80,7 @@ bool dns_parse_reply(const struct dns_query *query, const uint8_t *bytes, size_t
     if (has_passed && !repeats_question(query, bytes, len)) {
         return false;
     }
-    if (rcode < LENGTH(RCODE_NAMES)) {
+    if (rcode < countof(RCODE_NAMES)) {
         *ret = check_make_result(has_passed ? CHECK_PASSED : CHECK_DENIED, "the server replied %s",
                                  RCODE_NAMES[rcode]);
     } else {

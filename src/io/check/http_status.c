@@ -3,7 +3,6 @@
 
 #include "io/check/http_status.h"
 
-#include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 

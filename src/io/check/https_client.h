@@ -18,8 +18,8 @@ void https_client_free(struct https_client *client);
 
 /* Passes a request and a copy of `connection` to vipd-https, which is started if necessary. Returns the
  * channel for the replies, which the caller closes, or -errno. */
-NODISCARD int https_client_send_request(struct https_client *client, const struct https_request *request,
-                                        int connection);
+[[nodiscard]] int https_client_send_request(struct https_client *client, const struct https_request *request,
+                                            int connection);
 
 /* Kills a process that has hung. A later request starts a new one. */
 void https_client_kill_process(struct https_client *client);

@@ -30,7 +30,7 @@ struct https_descriptors
     int connection;
     int channel;
 };
-_Static_assert(sizeof(struct https_descriptors) == CMSG_LEN(2 * sizeof(int)),
-               "the struct has the layout of cmsg(3)");
+static_assert(sizeof(struct https_descriptors) == CMSG_LEN(2 * sizeof(int)),
+              "the struct has the layout of cmsg(3)");
 
 #endif

@@ -18,8 +18,8 @@
 
 /* Backends leave these launcher slots to the node's own checks, and to hooks, arbiters and notifications. */
 #define RESERVED_SLOTS (CHECKS_MAX + 128)
-_Static_assert(BACKEND_PROGRAMS_MAX + SERVICES_MAX + RESERVED_SLOTS <= LAUNCHER_CHILDREN_MAX,
-               "all programs fit");
+static_assert(BACKEND_PROGRAMS_MAX + SERVICES_MAX + RESERVED_SLOTS <= LAUNCHER_CHILDREN_MAX,
+              "all programs fit");
 
 struct pool
 {

@@ -25,7 +25,7 @@ struct check_scheduler;
 struct scheduled_check;
 
 /* Returns 0 or -ENOMEM. */
-NODISCARD int check_scheduler_open(struct check_scheduler **ret, struct launcher *launcher);
+[[nodiscard]] int check_scheduler_open(struct check_scheduler **ret, struct launcher *launcher);
 
 /* Ends vipd-https and frees the scheduler, which may be NULL. All checks must have been freed. */
 void check_scheduler_close(struct check_scheduler *scheduler);

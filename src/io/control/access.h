@@ -3,7 +3,6 @@
 
 /* Who may ask this node for what: root everything, the control group and the daemon's own programs may read, the admin group may change. */
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #define ACCESS_NO_GROUP ((gid_t)-1) /* no client is ever in it */

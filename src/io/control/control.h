@@ -47,7 +47,7 @@ struct control_stats
 /* Listen at `path`, mode 0660 and of `group` ((gid_t)-1: as it comes); its directory is made when missing (0755). A socket that a dead process left behind is
  * replaced. -EPERM: the socket cannot be given to the group; -EADDRINUSE: a live process listens there; -ENOTSOCK: something else has that name; -ENAMETOOLONG; another
  * -errno of the system. The caller ignores SIGPIPE. */
-NODISCARD int control_open(struct control **ret, uv_loop_t *loop, const char *path, gid_t group,
+[[nodiscard]] int control_open(struct control **ret, uv_loop_t *loop, const char *path, gid_t group,
                            const struct control_ops *ops, void *ud);
 
 /* Whether the client's process was in the group when it connected, as its own or a supplementary one. false, too, once

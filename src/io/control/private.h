@@ -63,7 +63,7 @@ struct control
 };
 
 /* Reads the client's uid and gid from its socket. Returns 0 or -errno. */
-NODISCARD int client_read_credentials(struct client *client);
+[[nodiscard]] int client_read_credentials(struct client *client);
 
 /* Returns whether `group` was the primary or a supplementary group of the client's process when
  * it connected. */

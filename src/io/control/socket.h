@@ -17,7 +17,7 @@ struct control_socket
 };
 
 /* A socket bound to its path, of `group` unless that is (gid_t)-1, not yet listening: the descriptor, or an error of control_open(). */
-NODISCARD int control_socket_bind(gid_t group, struct control_socket *socket);
+[[nodiscard]] int control_socket_bind(gid_t group, struct control_socket *socket);
 
 /* Whether there is nothing of that name any more. */
 bool control_socket_is_gone(const struct control_socket *socket);

@@ -8,7 +8,7 @@
 
 #include "base/heap.h"
 
-_Static_assert(sizeof(struct port_rule) == 2 * sizeof(struct addr) + 4, "a rule has no padding");
+static_assert(sizeof(struct port_rule) == 2 * sizeof(struct addr) + 4, "a rule has no padding");
 
 static const struct port_rules NO_RULES;
 

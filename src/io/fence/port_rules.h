@@ -27,14 +27,14 @@ struct port_rules
 
 /* These functions append to a list, and return false if memory runs out. The second one appends the fewest
  * copies of `rule` whose ports cover `range`. */
-NODISCARD bool port_rules_append(struct port_rules *rules, const struct port_rule *rule);
-NODISCARD bool port_rules_append_range(struct port_rules *rules, struct port_rule rule,
-                                       const struct port_range *range);
+[[nodiscard]] bool port_rules_append(struct port_rules *rules, const struct port_rule *rule);
+[[nodiscard]] bool port_rules_append_range(struct port_rules *rules, struct port_rule rule,
+                                           const struct port_range *range);
 
 /* Appends the rules that are in `rules`, but not in the sorted list `except`. Returns false if memory runs
  * out. */
-NODISCARD bool port_rules_append_difference(struct port_rules *to, const struct port_rules *rules,
-                                            const struct port_rules *except);
+[[nodiscard]] bool port_rules_append_difference(struct port_rules *to, const struct port_rules *rules,
+                                                const struct port_rules *except);
 
 /* Sorts a list, and removes repeated rules. */
 void port_rules_sort(struct port_rules *rules);
@@ -54,7 +54,7 @@ typedef int port_rules_writer(void *ud, const struct port_rules *rules, bool add
  * Returns 0 or a negative errno. Afterwards, `written` has every rule that the fence may have. After an
  * error, the next call therefore needs `repeats`.
  */
-NODISCARD int port_rules_write(struct port_rules *written, const struct port_rules *wanted, bool repeats,
-                               port_rules_writer *writer, void *ud);
+[[nodiscard]] int port_rules_write(struct port_rules *written, const struct port_rules *wanted, bool repeats,
+                                   port_rules_writer *writer, void *ud);
 
 #endif

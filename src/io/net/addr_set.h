@@ -14,7 +14,7 @@ bool addr_set_is_empty(const struct addr_set *set);
 bool addr_set_contains(const struct addr_set *set, const struct addr *addr);
 
 /* Adds the address, unless the set has it. Returns 0 or -ENOMEM. */
-NODISCARD int addr_set_add(struct addr_set *set, const struct addr *addr);
+[[nodiscard]] int addr_set_add(struct addr_set *set, const struct addr *addr);
 
 /* Removes the address, if the set has it. */
 void addr_set_remove(struct addr_set *set, const struct addr *addr);

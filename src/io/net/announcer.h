@@ -52,8 +52,8 @@ void announcer_free(struct announcer *announcer);
 /* Begins a burst for `addr` on `dev`, in place of what the key has announced before. The first announcement
  * is sent within this call if the port has room. An announcement that is refused or fails is repeated.
  * Returns 0, -EINVAL or -ENOMEM. */
-NODISCARD int announcer_start(struct announcer *announcer, uint16_t key, const char *dev,
-                              const struct addr *addr, const struct announce_burst *burst);
+[[nodiscard]] int announcer_start(struct announcer *announcer, uint16_t key, const char *dev,
+                                  const struct addr *addr, const struct announce_burst *burst);
 
 /* Begins a new burst for every VIP on `dev`, in the next iterations of the loop. */
 void announcer_restart_link(struct announcer *announcer, const char *dev);

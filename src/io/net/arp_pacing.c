@@ -163,7 +163,7 @@ static void delay_next_frames(struct arp_meter *meter, const struct arp_policy *
 bool arp_pacing_count_frame(struct arp_meter *meter, const struct arp_policy *policy,
                             enum arp_priority priority, uint64_t now_ms)
 {
-    struct arp_slot *slot = &meter->slots[now_ms / SLOT_MS % LENGTH(meter->slots)];
+    struct arp_slot *slot = &meter->slots[now_ms / SLOT_MS % countof(meter->slots)];
     uint64_t now_us = now_ms * 1000;
     uint64_t full_at_us = MAX(meter->full_at_us, now_us) + FRAME_US;
     uint64_t limit_us = now_us + BUCKET_FRAMES * FRAME_US;

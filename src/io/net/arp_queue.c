@@ -38,7 +38,7 @@ struct arp_queue
     const uv_loop_t *loop;
     const struct arp_queue_ops *ops;
     void *ud;
-    int fds[LENGTH(SOCKET_MARKS)];
+    int fds[countof(SOCKET_MARKS)];
     struct arp_policy policy;
     enum arp_priority turn_priority; /* that of the running turn, or else ARP_URGENT */
     uint64_t n_arrivals;

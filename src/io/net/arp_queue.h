@@ -58,7 +58,7 @@ struct arp_queue *arp_queue_new(const uv_loop_t *loop, const struct arp_queue_op
 void arp_queue_free(struct arp_queue *queue);
 
 /* Opens the packet sockets. Returns 0, -EPERM without CAP_NET_RAW, or another negative errno. */
-NODISCARD int arp_queue_open(struct arp_queue *queue);
+[[nodiscard]] int arp_queue_open(struct arp_queue *queue);
 
 /* Returns the queue's policy, which the callers keep up to date. */
 struct arp_policy *arp_queue_get_policy(struct arp_queue *queue);
@@ -81,12 +81,12 @@ void arp_queue_cancel(struct arp_queue *queue, struct arp_ticket *ticket);
 void arp_queue_run(struct arp_queue *queue);
 
 /* Looks up the interface for arp_queue_send(). Returns 0 or a negative errno. */
-NODISCARD int arp_queue_query_device(const struct arp_queue *queue, const char *dev,
-                                     struct device_address *ret);
+[[nodiscard]] int arp_queue_query_device(const struct arp_queue *queue, const char *dev,
+                                         struct device_address *ret);
 
 /* Sends a frame now, and counts it. Returns 0, ARP_QUEUE_OVER_LIMIT or a negative errno. */
-NODISCARD int arp_queue_send(struct arp_queue *queue, enum arp_socket socket, const char *dev,
-                             const struct device_address *device, const uint8_t *frame, size_t size);
+[[nodiscard]] int arp_queue_send(struct arp_queue *queue, enum arp_socket socket, const char *dev,
+                                 const struct device_address *device, const uint8_t *frame, size_t size);
 
 /* Counts a frame that the caller makes the kernel send. Returns false if a switch may drop it. */
 bool arp_queue_count_frame(struct arp_queue *queue, const char *dev);

@@ -24,10 +24,10 @@ struct bypass_route
 
 /* Adds the route, and the interface's rule if it is missing. Returns 0, -EBUSY if other rules of the host
  * have the priority 0, or another -errno. After a failure, call bypass_route_delete(). */
-NODISCARD int bypass_route_add(const struct bypass_route *bypass);
+[[nodiscard]] int bypass_route_add(const struct bypass_route *bypass);
 
 /* Deletes the route, and the rule together with the interface's last route. `dev` is not needed. Returns 0,
  * also if there is nothing to do, or -errno. */
-NODISCARD int bypass_route_delete(const struct bypass_route *bypass);
+[[nodiscard]] int bypass_route_delete(const struct bypass_route *bypass);
 
 #endif

@@ -54,8 +54,8 @@ struct conflict_probes *conflict_probes_new(struct arp_queue *queue, const struc
 void conflict_probes_free(struct conflict_probes *probes);
 
 /* Begins a round, in place of the key's previous one. Returns 0 or -ENOMEM. */
-NODISCARD int conflict_probes_start(struct conflict_probes *probes, uint16_t key,
-                                    const struct probe_round *round);
+[[nodiscard]] int conflict_probes_start(struct conflict_probes *probes, uint16_t key,
+                                        const struct probe_round *round);
 
 /* Sends one frame now. Returns false if it is lost. An interface without neighbours loses none. */
 bool conflict_probes_send(const struct conflict_probes *probes, const struct probe_frame *request);

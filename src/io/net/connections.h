@@ -17,7 +17,7 @@ struct connections_result
 };
 
 /* 0; -EOPNOTSUPP: this kernel cannot (CONFIG_INET_DIAG_DESTROY), -EPERM: this process may not (CAP_NET_ADMIN), or another -errno. */
-NODISCARD int connections_can_reset(void);
+[[nodiscard]] int connections_can_reset(void);
 
 /* The two ends of a TCP connection of this host. */
 struct connection
@@ -38,17 +38,17 @@ struct connection_list
 void connections_reset(struct addr *addrs, uint32_t n, struct connections_result *ret, struct connection_list *ret_connections);
 
 /* Appends the connections of `more` to `list`, up to CONNECTIONS_MAX in all, and empties `more`. Returns 0 or -ENOMEM. */
-NODISCARD int connections_append(struct connection_list *list, struct connection_list *more);
+[[nodiscard]] int connections_append(struct connection_list *list, struct connection_list *more);
 
 /* Lists the established connections whose local address is one of the `n` addresses, and sorts `addrs`. `n` must be at least 1. Returns 0 or a
  * negative errno. The caller frees ret->items. The kernel walks its whole table of sockets, so the event loop must not call this function. */
-NODISCARD int connections_list_established(struct addr *addrs, uint32_t n, struct connection_list *ret);
+[[nodiscard]] int connections_list_established(struct addr *addrs, uint32_t n, struct connection_list *ret);
 
 /* Works like connections_list_established(), but also lists the connections that are opening or closing. */
-NODISCARD int connections_list_open(struct addr *addrs, uint32_t n, struct connection_list *ret);
+[[nodiscard]] int connections_list_open(struct addr *addrs, uint32_t n, struct connection_list *ret);
 
 /* Works like connections_list_open(), but omits the connections whose handshake is under way. */
-NODISCARD int connections_list_synchronized(struct addr *addrs, uint32_t n, struct connection_list *ret);
+[[nodiscard]] int connections_list_synchronized(struct addr *addrs, uint32_t n, struct connection_list *ret);
 
 /* Orders two connections, for qsort() and bsearch(). */
 int connections_compare(const void *left, const void *right);
@@ -63,10 +63,10 @@ typedef void connections_visitor(void *ud, const struct connection *connection, 
 
 /* Calls `visit` for each connection of the host that is opening, open or closing. `is_connecting` means that this host has sent a SYN, and
  * waits for the reply. Returns 0 or a negative errno. The event loop must not call this function. */
-NODISCARD int connections_for_each_open(connections_visitor *visit, void *ud);
+[[nodiscard]] int connections_for_each_open(connections_visitor *visit, void *ud);
 
 /* Works like connections_for_each_open(), but visits the listening sockets, which have no remote end. */
-NODISCARD int connections_for_each_listener(connections_visitor *visit, void *ud);
+[[nodiscard]] int connections_for_each_listener(connections_visitor *visit, void *ud);
 
 struct ephemeral_ports
 {
@@ -86,6 +86,6 @@ struct connection_counters
 };
 
 /* Reads the counters. Returns 0 or a negative errno. */
-NODISCARD int connections_read_counters(struct connection_counters *ret);
+[[nodiscard]] int connections_read_counters(struct connection_counters *ret);
 
 #endif

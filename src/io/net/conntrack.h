@@ -16,10 +16,10 @@ typedef bool conntrack_filter(void *ud, const struct parsed_tuple *original,
                               const struct parsed_tuple *reply);
 
 /* Deletes the UDP entries of the address family (4 or 6) that `filter` selects. Returns 0 or -errno. */
-NODISCARD int conntrack_delete_udp_flows(uint8_t family, conntrack_filter *filter, void *ud);
+[[nodiscard]] int conntrack_delete_udp_flows(uint8_t family, conntrack_filter *filter, void *ud);
 
 /* Does the same for the TCP entries of both families. */
-NODISCARD int conntrack_delete_tcp_connections(conntrack_filter *filter, void *ud);
+[[nodiscard]] int conntrack_delete_tcp_connections(conntrack_filter *filter, void *ud);
 
 struct conntrack_connection
 {
@@ -31,7 +31,7 @@ struct conntrack_connection
 typedef void conntrack_visitor(void *ud, const struct conntrack_connection *connection);
 
 /* Calls `visit` for each TCP entry that is opening, open or closing. Returns 0 or -errno. */
-NODISCARD int conntrack_for_each_open_connection(conntrack_visitor *visit, void *ud);
+[[nodiscard]] int conntrack_for_each_open_connection(conntrack_visitor *visit, void *ud);
 
 struct conntrack_destination
 {
@@ -41,6 +41,7 @@ struct conntrack_destination
 };
 
 /* Sets `is_translated` in each destination for which an entry shows DNAT. Returns 0 or -errno. */
-NODISCARD int conntrack_find_translated_destinations(struct conntrack_destination *destinations, size_t n);
+[[nodiscard]] int conntrack_find_translated_destinations(struct conntrack_destination *destinations,
+                                                         size_t n);
 
 #endif

@@ -115,7 +115,7 @@ static int attach_icmp_filter(const struct echo *echo, int fd)
         BPF_STMT(BPF_RET | BPF_K, 0),
     };
 
-    return socket_filter(fd, filter, LENGTH(filter));
+    return socket_filter(fd, filter, countof(filter));
 }
 
 /* Opens a raw ICMP socket with its filter and options. Returns the descriptor or -errno. */
@@ -265,7 +265,7 @@ static int send_via_neighbour(const struct echo *echo, const struct addr *to,
     if (err < 0) {
         return err;
     }
-    err = send_parts(echo, &next_hop, source, parts, LENGTH(parts));
+    err = send_parts(echo, &next_hop, source, parts, countof(parts));
     /* An option that could be set can be cleared too. */
     (void)!socket_set(echo->fd, constants->level, constants->hdrincl_option, 0);
     return err;
@@ -338,7 +338,7 @@ static struct echo_source parse_pktinfo(const struct echo *echo, struct msghdr *
 /* Reads one packet from the receive queue, or from the error queue if `flags` is MSG_ERRQUEUE. */
 static enum read_result read_icmp_packet(const struct echo *echo, int flags, struct received_echo *received)
 {
-    _Alignas(struct pktinfo_message) char control[CONTROL_BUFFER_BYTES];
+    alignas(struct pktinfo_message) char control[CONTROL_BUFFER_BYTES];
     uint8_t bytes[RECEIVE_BUFFER_BYTES] = {0};
     struct iovec vector = {.iov_base = bytes, .iov_len = sizeof bytes};
     struct msghdr header = {

@@ -39,7 +39,7 @@ enum echo_outcome
 };
 
 /* Opens the socket, and stores the result in echo->fd. Returns the descriptor or -errno. */
-NODISCARD int echo_open(struct echo *echo);
+[[nodiscard]] int echo_open(struct echo *echo);
 
 /* The source address, outgoing interface and next hop of a packet. The kernel chooses each field that is
  * zero. */
@@ -54,8 +54,8 @@ struct echo_source
 };
 
 /* Sends one echo request. `source` may be NULL. Returns 0, or -errno if nothing was sent. */
-NODISCARD int echo_send(const struct echo *echo, const struct addr *to, const struct echo_source *source,
-                        const struct echo_tag *tag);
+[[nodiscard]] int echo_send(const struct echo *echo, const struct addr *to, const struct echo_source *source,
+                            const struct echo_tag *tag);
 
 /* Receives the outcome of one echo request. `from` is the address to which the request was sent. */
 typedef void echo_cb(void *ud, const struct addr *from, const struct echo_tag *tag,

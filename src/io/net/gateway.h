@@ -38,15 +38,16 @@ struct gateway
  *
  * Returns 0, GATEWAY_EXISTS, -ENODEV if the route's VRF does not exist, or another -errno. If `ret_reason` is
  * not NULL, it receives the kernel's explanation of an error. */
-NODISCARD int gateway_set_route(const struct gateway *gateway, bool adds, struct kernel_reason *ret_reason);
+[[nodiscard]] int gateway_set_route(const struct gateway *gateway, bool adds,
+                                    struct kernel_reason *ret_reason);
 
 /* Adds or removes a policy routing rule of the family 4 or 6. Removing a rule that does not exist is no
  * error.
  *
  * Returns 0, GATEWAY_EXISTS or -errno. If `ret_reason` is not NULL, it receives the kernel's
  * error message. */
-NODISCARD int gateway_add_or_delete_rule(const struct vip_rule *rule, uint8_t family, bool adds,
-                                         struct kernel_reason *ret_reason);
+[[nodiscard]] int gateway_add_or_delete_rule(const struct vip_rule *rule, uint8_t family, bool adds,
+                                             struct kernel_reason *ret_reason);
 
 /* Return the digest by which marked_routes_sweep() finds the route or rule in the kernel. They do no I/O. */
 uint64_t gateway_digest_route(const struct gateway *gateway);

@@ -17,11 +17,11 @@ bool interim_route_matches(const struct parsed_route *route);
 
 /* These functions add and delete one such route, for a VIP whose connections this host keeps. They may wait
  * for the kernel's rtnl lock. They return 0, also if there is nothing to do, or -errno. */
-NODISCARD int interim_route_add_on_loopback(const struct addr *addr);
-NODISCARD int interim_route_delete(const struct addr *addr);
+[[nodiscard]] int interim_route_add_on_loopback(const struct addr *addr);
+[[nodiscard]] int interim_route_delete(const struct addr *addr);
 
 /* Deletes all interim routes, whichever process has added them. This function may wait for the kernel's rtnl
  * lock. Returns 0, or -errno if a route may remain. */
-NODISCARD int interim_route_flush(void);
+[[nodiscard]] int interim_route_flush(void);
 
 #endif

@@ -16,16 +16,16 @@ struct link_ipv4_setting
 };
 
 /* Sets `n` IPv4 sysctls of the interface with one request. */
-NODISCARD int link_config_set_ipv4_sysctls(int ifindex, const struct link_ipv4_setting *settings, size_t n,
-                                           struct kernel_reason *ret_reason);
+[[nodiscard]] int link_config_set_ipv4_sysctls(int ifindex, const struct link_ipv4_setting *settings,
+                                               size_t n, struct kernel_reason *ret_reason);
 
 /* Stops the kernel from generating IPv6 addresses on the interface. A kernel without IPv6 is no error. */
-NODISCARD int link_config_disable_ipv6_autoconf(int ifindex, struct kernel_reason *ret_reason);
+[[nodiscard]] int link_config_disable_ipv6_autoconf(int ifindex, struct kernel_reason *ret_reason);
 
 /* Sets the interface administratively up. */
-NODISCARD int link_config_bring_interface_up(int ifindex, struct kernel_reason *ret_reason);
+[[nodiscard]] int link_config_bring_interface_up(int ifindex, struct kernel_reason *ret_reason);
 
 /* Deletes the interface. An interface that does not exist is no error. */
-NODISCARD int link_config_delete_interface(int ifindex, struct kernel_reason *ret_reason);
+[[nodiscard]] int link_config_delete_interface(int ifindex, struct kernel_reason *ret_reason);
 
 #endif

@@ -24,7 +24,7 @@ struct nl_sock;
  *
  * Returns LINK_LOCAL_ACTIVE, 0 if there are no copies, -E2BIG for more than LINK_LOCAL_ROUTES_MAX routes, or
  * another -errno. The function waits for the kernel's rtnl lock, so the event loop must not call it. */
-NODISCARD int link_local_sync_source_routes(bool wanted);
+[[nodiscard]] int link_local_sync_source_routes(bool wanted);
 
 /* Subscribes a socket of nlsock_open_monitor() to changes of IPv6 routes, or ends the subscription. */
 void link_local_set_route_subscription(struct nl_sock *monitor, bool subscribes);

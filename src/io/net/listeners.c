@@ -79,7 +79,7 @@ static void add_socket_in_line(struct search *search, char *line)
         !has_bit(search->states, (int)state)) {
         return;
     }
-    for (size_t i = 0; i < LENGTH(bound) && colon - digits >= WORD_DIGITS; i++, digits += WORD_DIGITS) {
+    for (size_t i = 0; i < countof(bound) && colon - digits >= WORD_DIGITS; i++, digits += WORD_DIGITS) {
         char word[WORD_DIGITS + 1] = "";
 
         memcpy(word, digits, WORD_DIGITS);

@@ -23,7 +23,7 @@ struct listener_list
 int listeners_count(uint8_t protocol, uint8_t family, uint16_t port);
 
 /* Lists all listeners but connected UDP sockets. Returns 0 or -errno. The caller frees ret->items. */
-NODISCARD int listeners_list(struct listener_list *ret);
+[[nodiscard]] int listeners_list(struct listener_list *ret);
 
 /* Returns the lowest inode of the listeners that are bound to exactly this endpoint, or 0 if there is none.
  */

@@ -53,7 +53,7 @@ static uint64_t digest_route(const struct parsed_route *route)
         header->rtm_type,   header->rtm_family == AF_INET ? header->rtm_scope : 0, /* IPv6 stores no scope. */
         route->table,       route->priority,
     };
-    uint64_t digest = digest_numbers(fields, LENGTH(fields));
+    uint64_t digest = digest_numbers(fields, countof(fields));
 
     digest = add_address(digest, &route->destination.addr);
     digest = add_address(digest, &route->preferred_source);
@@ -101,7 +101,7 @@ static uint64_t digest_rule(const struct nlmsghdr *message, const struct parsed_
                                header->action,
                                header->flags & FIB_RULE_INVERT,
                                (uint32_t)rule->suppress_prefixlen};
-    uint64_t digest = digest_numbers(fields, LENGTH(fields));
+    uint64_t digest = digest_numbers(fields, countof(fields));
     struct nlattr *attribute = nullptr;
     int n_left = 0;
 

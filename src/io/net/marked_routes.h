@@ -25,6 +25,6 @@ uint64_t marked_routes_digest_message(const struct nlmsghdr *message);
 
 /* Deletes all marked routes and rules but those for which `stays` returns true. It may be nullptr. The call
  * waits for the kernel's rtnl lock. Returns 0 or the first -errno. */
-NODISCARD int marked_routes_sweep(marked_route_filter *stays, void *ud);
+[[nodiscard]] int marked_routes_sweep(marked_route_filter *stays, void *ud);
 
 #endif

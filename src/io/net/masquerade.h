@@ -22,6 +22,6 @@ typedef void masquerade_cb(void *ud, const struct masquerade *connection);
  *
  * Returns 0 or -errno. The kernel needs some milliseconds to walk its conntrack table, so the event loop must
  * not call this function. */
-NODISCARD int masquerade_list_connections(const struct addr *server, masquerade_cb *cb, void *ud);
+[[nodiscard]] int masquerade_list_connections(const struct addr *server, masquerade_cb *cb, void *ud);
 
 #endif

@@ -12,7 +12,7 @@
 /* The addresses are this host's own: nobody outside chooses enough of them to make it slow. */
 static size_t hash_of(const struct mirror *mirror, const struct addr *addr)
 {
-    return fnv64_update(FNV64_OFFSET_BASIS, addr->bytes, addr_size(addr)) % LENGTH(mirror->hashed);
+    return fnv64_update(FNV64_OFFSET_BASIS, addr->bytes, addr_size(addr)) % countof(mirror->hashed);
 }
 
 static bool is_in_zone(const struct mirror_link *link, uint32_t zone)

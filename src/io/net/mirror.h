@@ -76,8 +76,8 @@ struct mirror
 #define MIRROR_CHANGED 1
 
 /* Inserts or updates; 0 when it was just so before, MIRROR_CHANGED, or -ENOSPC beyond the limit. A put marks the entry as seen. */
-NODISCARD int mirror_put_link(struct mirror *mirror, const struct mirror_link *link);
-NODISCARD int mirror_put_address(struct mirror *mirror, const struct mirror_address *address);
+[[nodiscard]] int mirror_put_link(struct mirror *mirror, const struct mirror_link *link);
+[[nodiscard]] int mirror_put_address(struct mirror *mirror, const struct mirror_address *address);
 
 /* False: there was none. */
 bool mirror_remove_link(struct mirror *mirror, int ifindex);

@@ -9,13 +9,13 @@
  * nothing is sent to that neighbour for the rest of the second. This makes it forget what it knows of the n addresses, but for what was
  * configured: the next packet to them asks at once, and the question tells the neighbour where this host is, should it look for it in turn.
  * Waits for rtnetlink's lock: for a worker. 0 or -errno. */
-NODISCARD int neighbours_ask_again(const struct addr *addrs, unsigned n);
+[[nodiscard]] int neighbours_ask_again(const struct addr *addrs, unsigned n);
 
 /* Does the same, but only for those of the addresses whose hardware address the kernel lacks. */
-NODISCARD int neighbours_retry_unresolved(const struct addr *addrs, unsigned n);
+[[nodiscard]] int neighbours_retry_unresolved(const struct addr *addrs, unsigned n);
 
 /* The same for one address on one interface, without a search. Waits for the lock, too, as a change of an address does. */
-NODISCARD int neighbours_forget(unsigned ifindex, const struct addr *addr);
+[[nodiscard]] int neighbours_forget(unsigned ifindex, const struct addr *addr);
 
 /* Tells the kernel that the neighbour has just replied, so that it sends no request to verify its entry. An echo reply does not. */
 void neighbours_confirm(const struct addr *addr);
@@ -46,9 +46,9 @@ struct neighbour_search
 };
 
 /* Completes the search. It reads the kernel's whole table, so only a worker may call it. Returns 0 or -errno. */
-NODISCARD int neighbours_search(struct neighbour_search *search);
+[[nodiscard]] int neighbours_search(struct neighbour_search *search);
 
 /* What the kernel knows of one neighbour. Waits for rtnetlink's lock. 0 or -errno. */
-NODISCARD int neighbour_find(unsigned ifindex, const struct addr *addr, struct neighbour *ret);
+[[nodiscard]] int neighbour_find(unsigned ifindex, const struct addr *addr, struct neighbour *ret);
 
 #endif

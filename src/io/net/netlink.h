@@ -59,7 +59,7 @@ struct netlink_item
 
 /* Reads links and addresses before it returns. -EINVAL: more
  * interfaces than LINKS_MAX; other -errno. */
-NODISCARD int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_config *config,
+[[nodiscard]] int netlink_init(struct netlink **ret, uv_loop_t *loop, const struct netlink_config *config,
                            const struct netlink_ops *ops, void *ud);
 
 /* Ends it; the loop frees it. Takes NULL. Addresses stay as they are. */
@@ -85,22 +85,22 @@ void netlink_take_routes(struct netlink *netlink, const struct route_list *on_li
 
 /* Takes in what the kernel has reported until now, so that what follows is as new as a question to the kernel would be.
  * 0, or -errno: the mirror cannot be trusted now; tried again by itself, then ops.resync. */
-NODISCARD int netlink_sync(struct netlink *netlink);
+[[nodiscard]] int netlink_sync(struct netlink *netlink);
 
 /* Adds VIPs with our mark, or renews them, for valid_s (1..) seconds, and returns when the kernel accepts their packets. A result is 0,
  * NETLINK_FOREIGN, NETLINK_NO_LINK, -EINVAL, -ETIMEDOUT, or the kernel's -errno.
  *
  * The kernel walks a list for each: every IPv4 address of the interface (20 ns each, as measured), and every IPv6 address of the host (0.3 to 0.6 us
  * each). So it takes only as many of the first items as fit into budget_ms, more or less, and at least one. Returns how many: the others are as before. */
-NODISCARD int netlink_add(struct netlink *netlink, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms);
+[[nodiscard]] int netlink_add(struct netlink *netlink, struct netlink_item *items, int n, uint32_t valid_s, uint32_t budget_ms);
 
 /* These functions add and delete interim routes (interim_route.h). They take items and a time budget as netlink_add() does. Afterwards,
  * netlink_has_interim_route() tells the outcome. Every function that removes an address also removes its interim route. */
-NODISCARD int netlink_add_interim_routes(struct netlink *netlink, struct netlink_item *items, int n, uint32_t budget_ms);
-NODISCARD int netlink_del_interim_routes(struct netlink *netlink, struct netlink_item *items, int n, uint32_t budget_ms);
+[[nodiscard]] int netlink_add_interim_routes(struct netlink *netlink, struct netlink_item *items, int n, uint32_t budget_ms);
+[[nodiscard]] int netlink_del_interim_routes(struct netlink *netlink, struct netlink_item *items, int n, uint32_t budget_ms);
 
 /* Deletes all interim routes, also those of an earlier process. Returns 0, or -errno if one may remain. */
-NODISCARD int netlink_flush_interim_routes(struct netlink *netlink);
+[[nodiscard]] int netlink_flush_interim_routes(struct netlink *netlink);
 
 /* These functions return whether the kernel may have an interim route that this process has added. */
 bool netlink_has_interim_route(const struct netlink *netlink, const struct addr *addr);
@@ -144,16 +144,16 @@ int netlink_zone_ifindex(const struct netlink *netlink, const struct addr *addr)
 /* Gives valid_s more seconds to what is there of up to NETLINK_RENEW_MAX addresses, beside the loop, however long the kernel has
  * something else to do; done(ud) is called from the loop. It brings back nothing that is gone, whenever that went, so it is no
  * addition (N3): what could not be renewed is reported when the kernel drops it. False: the last renewal is still under way. */
-NODISCARD bool netlink_renew(struct netlink *netlink, const struct netlink_item *items, int n, uint32_t valid_s,
+[[nodiscard]] bool netlink_renew(struct netlink *netlink, const struct netlink_item *items, int n, uint32_t valid_s,
                              void (*done)(void *ud), void *ud);
 /* Waits for a running renewal, whose done() is not called. `netlink` may be NULL. */
 void netlink_cancel_renewal(struct netlink *netlink);
 
 /* Removes the address, marked or not, from every interface but loopback. 0: the kernel has it no more; -EBUSY:
  * something else adds it as fast; other -errno. Other addresses of its subnet stay. */
-NODISCARD int netlink_address_del(struct netlink *netlink, const struct addr *addr);
+[[nodiscard]] int netlink_address_del(struct netlink *netlink, const struct addr *addr);
 /* The same for many, as netlink_add() takes them. */
-NODISCARD int netlink_del(struct netlink *netlink, struct netlink_item *items, int n, uint32_t budget_ms);
+[[nodiscard]] int netlink_del(struct netlink *netlink, struct netlink_item *items, int n, uint32_t budget_ms);
 
 /* Whether an interface other than loopback has the address, with or without our mark, or may get it at any moment, by an addition that is
  * late; as of the last netlink_sync, of our own operations, or of the loop. An interim route counts as the address. */
@@ -168,9 +168,9 @@ bool netlink_expires(const struct netlink *netlink, const struct addr *addr);
 /* Interfaces for virtual MAC addresses, each with one VIP: the one of a slot of the table. They are none of netlink_links(). */
 void netlink_vmac_name(unsigned slot, const uint8_t mac[6], char ret[DEV_SIZE]);
 /* Makes the one of that name on `parent`, if it is not there. 0, -ENODEV: there is no such parent, -ESHUTDOWN, or the kernel's -errno with its explanation. */
-NODISCARD int netlink_vmac_add(struct netlink *netlink, const char *name, const char *parent, const uint8_t mac[6], struct kernel_reason *ret_reason);
+[[nodiscard]] int netlink_vmac_add(struct netlink *netlink, const char *name, const char *parent, const uint8_t mac[6], struct kernel_reason *ret_reason);
 /* Removes those without a VIP's address, whichever run made them; so does whatever removes addresses. 0, or the first -errno. */
-NODISCARD int netlink_vmac_tidy(struct netlink *netlink);
+[[nodiscard]] int netlink_vmac_tidy(struct netlink *netlink);
 
 /* From now on nothing is added: every addition's result is -ESHUTDOWN. Before the last flush of a node that ends, so that what
  * is still on its way cannot bring an address back behind it. */
@@ -178,7 +178,7 @@ void netlink_seal(struct netlink *netlink);
 
 /* Removes every interim route, and every address with our mark, after a fresh dump (rule N4); cb, which may be NULL, hears of each
  * address. Returns how many addresses, or -errno: something may be left. */
-NODISCARD int netlink_flush_marked(struct netlink *netlink,
+[[nodiscard]] int netlink_flush_marked(struct netlink *netlink,
                                    void (*cb)(void *ud, const struct addr *addr, const char *dev), void *ud);
 
 #endif

@@ -90,7 +90,7 @@ void netlink_arm(struct netlink *nl);
 struct mirror_address netlink_desired_entry(struct netlink *nl, const struct netlink_item *item, const struct mirror_link *link);
 
 /* The mirror anew from the kernel; differences are queued. 0 or -errno, then it cannot be trusted (stale). REQUESTER_LATE: it will be later. */
-NODISCARD int netlink_dump(struct netlink *nl);
+[[nodiscard]] int netlink_dump(struct netlink *nl);
 
 /* After REQUESTER_LATE: the journal waits, until late() has put the answer into the mirror and called netlink_resume(). */
 void netlink_pause(struct netlink *nl, void (*late)(void *ud, void *arg, int result));

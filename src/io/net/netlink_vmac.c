@@ -88,7 +88,7 @@ static int configure_macvlan(int ifindex, struct vmac_change *change)
         {IPV4_DEVCONF_ARP_ANNOUNCE, (uint32_t)(change->saved_arp_announce - '0')},
         {IPV4_DEVCONF_RP_FILTER, RP_FILTER_LOOSE},
     };
-    int err = link_config_set_ipv4_sysctls(ifindex, settings, LENGTH(settings), &change->reason);
+    int err = link_config_set_ipv4_sysctls(ifindex, settings, countof(settings), &change->reason);
 
     if (err < 0) {
         return err;

@@ -98,12 +98,12 @@ static bool is_ip_family(uint8_t family)
 static void parse_ack_reason(const struct nlmsghdr *message, size_t header_size, struct kernel_reason *ret)
 {
     static const struct nla_policy POLICY[] = {[NLMSGERR_ATTR_MSG] = {.type = NLA_STRING}};
-    struct nlattr *attrs[LENGTH(POLICY)];
+    struct nlattr *attrs[countof(POLICY)];
 
     if ((message->nlmsg_flags & NLM_F_ACK_TLVS) == 0) {
         return;
     }
-    if (nlmsg_parse((struct nlmsghdr *)message, (int)header_size, attrs, LENGTH(POLICY) - 1, POLICY) < 0) {
+    if (nlmsg_parse((struct nlmsghdr *)message, (int)header_size, attrs, countof(POLICY) - 1, POLICY) < 0) {
         return;
     }
     TEXT_COPY(ret->text, get_string_attribute(attrs[NLMSGERR_ATTR_MSG]));
@@ -143,10 +143,10 @@ static bool parse_link_info(struct nlattr *info, struct parsed_link *link)
         [IFLA_INFO_SLAVE_KIND] = {.type = NLA_STRING},
     };
     static const struct nla_policy VRF_POLICY[] = {[IFLA_VRF_TABLE] = {.type = NLA_U32}};
-    struct nlattr *attrs[LENGTH(POLICY)];
-    struct nlattr *vrf_attrs[LENGTH(VRF_POLICY)];
+    struct nlattr *attrs[countof(POLICY)];
+    struct nlattr *vrf_attrs[countof(VRF_POLICY)];
 
-    if (!parse_nested_attributes(info, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_nested_attributes(info, POLICY, attrs, countof(attrs))) {
         return false;
     }
     link->kind = get_string_attribute(attrs[IFLA_INFO_KIND]);
@@ -154,7 +154,7 @@ static bool parse_link_info(struct nlattr *info, struct parsed_link *link)
     if (!streq(link->kind, "vrf")) {
         return true;
     }
-    if (!parse_nested_attributes(attrs[IFLA_INFO_DATA], VRF_POLICY, vrf_attrs, LENGTH(vrf_attrs))) {
+    if (!parse_nested_attributes(attrs[IFLA_INFO_DATA], VRF_POLICY, vrf_attrs, countof(vrf_attrs))) {
         return false;
     }
     link->vrf_table_id = get_u32_attribute(vrf_attrs[IFLA_VRF_TABLE], 0);
@@ -172,7 +172,7 @@ static bool parse_altnames(struct nlattr *list, struct parsed_link *link)
     if (list == NULL) {
         return true;
     }
-    if (nla_validate(nla_data(list), nla_len(list), LENGTH(POLICY) - 1, POLICY) < 0) {
+    if (nla_validate(nla_data(list), nla_len(list), countof(POLICY) - 1, POLICY) < 0) {
         return false;
     }
     nla_for_each_nested(attr, list, remaining)
@@ -196,14 +196,14 @@ bool nlparse_link(const struct nlmsghdr *message, struct parsed_link *ret)
         [IFLA_LINK_NETNSID] = {.type = NLA_U32},
         [IFLA_PROP_LIST] = {.type = NLA_NESTED},
     };
-    struct nlattr *attrs[LENGTH(POLICY)];
+    struct nlattr *attrs[countof(POLICY)];
     struct parsed_link link = {0};
 
     if (message->nlmsg_type != RTM_NEWLINK && message->nlmsg_type != RTM_DELLINK) {
         return false;
     }
     if (!parse_header_and_attributes(message, &link.header, sizeof link.header, POLICY, attrs,
-                                     LENGTH(attrs))) {
+                                     countof(attrs))) {
         return false;
     }
     if (!parse_link_info(attrs[IFLA_LINKINFO], &link)) {
@@ -245,7 +245,7 @@ bool nlparse_address(const struct nlmsghdr *message, struct parsed_address *ret)
         [IFA_RT_PRIORITY] = {.type = NLA_U32},
         [NLPARSE_IFA_PROTO] = {.type = NLA_U8},
     };
-    struct nlattr *attrs[LENGTH(POLICY)];
+    struct nlattr *attrs[countof(POLICY)];
     struct parsed_address address = {0};
     struct ifa_cacheinfo times = {0};
 
@@ -253,7 +253,7 @@ bool nlparse_address(const struct nlmsghdr *message, struct parsed_address *ret)
         return false;
     }
     if (!parse_header_and_attributes(message, &address.header, sizeof address.header, POLICY, attrs,
-                                     LENGTH(attrs))) {
+                                     countof(attrs))) {
         return false;
     }
     if (!is_ip_family(address.header.ifa_family)) {
@@ -311,7 +311,7 @@ static void append_next_hop(struct parsed_route *route, int ifindex, uint8_t fla
 /* RTA_MULTIPATH holds a sequence of struct rtnexthop, each followed by its own attributes. */
 static bool parse_multipath_hops(const struct nlattr *multipath, struct parsed_route *route)
 {
-    struct nlattr *attrs[LENGTH(ROUTE_POLICY)];
+    struct nlattr *attrs[countof(ROUTE_POLICY)];
     struct rtnexthop *hop = nla_data(multipath);
     int remaining = nla_len(multipath);
 
@@ -323,7 +323,7 @@ static bool parse_multipath_hops(const struct nlattr *multipath, struct parsed_r
             return false;
         }
         int attrs_len = hop->rtnh_len - (int)sizeof *hop;
-        if (nla_parse(attrs, LENGTH(attrs) - 1, (struct nlattr *)(hop + 1), attrs_len, ROUTE_POLICY) < 0) {
+        if (nla_parse(attrs, countof(attrs) - 1, (struct nlattr *)(hop + 1), attrs_len, ROUTE_POLICY) < 0) {
             return false;
         }
         append_next_hop(route, hop->rtnh_ifindex, hop->rtnh_flags, attrs);
@@ -335,14 +335,14 @@ static bool parse_multipath_hops(const struct nlattr *multipath, struct parsed_r
 
 bool nlparse_route(const struct nlmsghdr *message, struct parsed_route *ret)
 {
-    struct nlattr *attrs[LENGTH(ROUTE_POLICY)];
+    struct nlattr *attrs[countof(ROUTE_POLICY)];
     struct parsed_route route = {0};
 
     if (message->nlmsg_type != RTM_NEWROUTE && message->nlmsg_type != RTM_DELROUTE) {
         return false;
     }
     if (!parse_header_and_attributes(message, &route.header, sizeof route.header, ROUTE_POLICY, attrs,
-                                     LENGTH(attrs))) {
+                                     countof(attrs))) {
         return false;
     }
     if (!is_ip_family(route.header.rtm_family)) {
@@ -374,7 +374,7 @@ static bool has_selectors_besides_source(const struct fib_rule_hdr *header, stru
     static const int SELECTORS[] = {FRA_IIFNAME,   FRA_OIFNAME,     FRA_FWMARK,      FRA_IP_PROTO,
                                     FRA_UID_RANGE, FRA_SPORT_RANGE, FRA_DPORT_RANGE, FRA_TUN_ID};
 
-    for (size_t i = 0; i < LENGTH(SELECTORS); i++) {
+    for (size_t i = 0; i < countof(SELECTORS); i++) {
         if (attrs[SELECTORS[i]] != NULL) {
             return true;
         }
@@ -391,14 +391,14 @@ bool nlparse_rule(const struct nlmsghdr *message, struct parsed_rule *ret)
         [FRA_TABLE] = {.type = NLA_U32},
         [FRA_PROTOCOL] = {.type = NLA_U8},
     };
-    struct nlattr *attrs[LENGTH(POLICY)];
+    struct nlattr *attrs[countof(POLICY)];
     struct parsed_rule rule = {0};
 
     if (message->nlmsg_type != RTM_NEWRULE && message->nlmsg_type != RTM_DELRULE) {
         return false;
     }
     if (!parse_header_and_attributes(message, &rule.header, sizeof rule.header, POLICY, attrs,
-                                     LENGTH(attrs))) {
+                                     countof(attrs))) {
         return false;
     }
     if (!is_ip_family(rule.header.family)) {
@@ -422,14 +422,14 @@ bool nlparse_neighbour(const struct nlmsghdr *message, struct parsed_neighbour *
         [NDA_DST] = IP_ADDRESS_POLICY,
         [NDA_LLADDR] = {},
     };
-    struct nlattr *attrs[LENGTH(POLICY)];
+    struct nlattr *attrs[countof(POLICY)];
     struct parsed_neighbour neighbour = {0};
 
     if (message->nlmsg_type != RTM_NEWNEIGH) {
         return false;
     }
     if (!parse_header_and_attributes(message, &neighbour.header, sizeof neighbour.header, POLICY, attrs,
-                                     LENGTH(attrs))) {
+                                     countof(attrs))) {
         return false;
     }
     neighbour.addr = get_address_attribute(attrs[NDA_DST]);
@@ -453,14 +453,14 @@ bool nlparse_tc(const struct nlmsghdr *message, struct parsed_tc *ret)
         [TCA_BPF_NAME] = {.type = NLA_STRING},
         [TCA_BPF_ID] = {.type = NLA_U32},
     };
-    struct nlattr *attrs[LENGTH(POLICY)];
-    struct nlattr *bpf_attrs[LENGTH(BPF_POLICY)];
+    struct nlattr *attrs[countof(POLICY)];
+    struct nlattr *bpf_attrs[countof(BPF_POLICY)];
     struct parsed_tc tc = {0};
 
     if (message->nlmsg_type != RTM_NEWQDISC && message->nlmsg_type != RTM_NEWTFILTER) {
         return false;
     }
-    if (!parse_header_and_attributes(message, &tc.header, sizeof tc.header, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_header_and_attributes(message, &tc.header, sizeof tc.header, POLICY, attrs, countof(attrs))) {
         return false;
     }
     tc.kind = get_string_attribute(attrs[TCA_KIND]);
@@ -469,7 +469,7 @@ bool nlparse_tc(const struct nlmsghdr *message, struct parsed_tc *ret)
     /* The format of TCA_OPTIONS depends on TCA_KIND, and only the options of a BPF filter are parsed. */
     bool is_bpf_filter = message->nlmsg_type == RTM_NEWTFILTER && streq(tc.kind, "bpf");
     struct nlattr *bpf_options = is_bpf_filter ? attrs[TCA_OPTIONS] : NULL;
-    if (!parse_nested_attributes(bpf_options, BPF_POLICY, bpf_attrs, LENGTH(bpf_attrs))) {
+    if (!parse_nested_attributes(bpf_options, BPF_POLICY, bpf_attrs, countof(bpf_attrs))) {
         return false;
     }
     tc.bpf_name = get_string_attribute(bpf_attrs[TCA_BPF_NAME]);
@@ -488,9 +488,9 @@ static bool parse_tuple_addresses(struct nlattr *nested, struct parsed_tuple *tu
         [CTA_IP_V6_SRC] = {.minlen = IPV6_BYTES},
         [CTA_IP_V6_DST] = {.minlen = IPV6_BYTES},
     };
-    struct nlattr *attrs[LENGTH(POLICY)];
+    struct nlattr *attrs[countof(POLICY)];
 
-    if (!parse_nested_attributes(nested, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_nested_attributes(nested, POLICY, attrs, countof(attrs))) {
         return false;
     }
     bool is_ipv4 = attrs[CTA_IP_V4_SRC] != NULL;
@@ -506,9 +506,9 @@ static bool parse_tuple_ports(struct nlattr *nested, struct parsed_tuple *tuple)
         [CTA_PROTO_SRC_PORT] = {.type = NLA_U16},
         [CTA_PROTO_DST_PORT] = {.type = NLA_U16},
     };
-    struct nlattr *attrs[LENGTH(POLICY)];
+    struct nlattr *attrs[countof(POLICY)];
 
-    if (!parse_nested_attributes(nested, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_nested_attributes(nested, POLICY, attrs, countof(attrs))) {
         return false;
     }
     if (attrs[CTA_PROTO_NUM] == NULL || attrs[CTA_PROTO_SRC_PORT] == NULL ||
@@ -527,9 +527,9 @@ static bool parse_conntrack_tuple(struct nlattr *nested, struct parsed_tuple *re
         [CTA_TUPLE_IP] = {.type = NLA_NESTED},
         [CTA_TUPLE_PROTO] = {.type = NLA_NESTED},
     };
-    struct nlattr *attrs[LENGTH(POLICY)];
+    struct nlattr *attrs[countof(POLICY)];
 
-    if (!parse_nested_attributes(nested, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_nested_attributes(nested, POLICY, attrs, countof(attrs))) {
         return false;
     }
     if (!parse_tuple_addresses(attrs[CTA_TUPLE_IP], ret)) {
@@ -545,7 +545,7 @@ bool nlparse_conntrack(const struct nlmsghdr *message, struct parsed_tuple *ret_
         [CTA_TUPLE_ORIG] = {.type = NLA_NESTED},
         [CTA_TUPLE_REPLY] = {.type = NLA_NESTED},
     };
-    struct nlattr *attrs[LENGTH(POLICY)];
+    struct nlattr *attrs[countof(POLICY)];
     struct nfgenmsg header;
     struct parsed_tuple original = {0};
     struct parsed_tuple reply = {0};
@@ -553,7 +553,7 @@ bool nlparse_conntrack(const struct nlmsghdr *message, struct parsed_tuple *ret_
     if (NFNL_SUBSYS_ID(message->nlmsg_type) != NFNL_SUBSYS_CTNETLINK) {
         return false;
     }
-    if (!parse_header_and_attributes(message, &header, sizeof header, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_header_and_attributes(message, &header, sizeof header, POLICY, attrs, countof(attrs))) {
         return false;
     }
     if (!parse_conntrack_tuple(attrs[CTA_TUPLE_ORIG], &original)) {
@@ -572,18 +572,18 @@ uint8_t nlparse_conntrack_tcp_state(const struct nlmsghdr *message)
     static const struct nla_policy POLICY[] = {[CTA_PROTOINFO] = {.type = NLA_NESTED}};
     static const struct nla_policy INFO_POLICY[] = {[CTA_PROTOINFO_TCP] = {.type = NLA_NESTED}};
     static const struct nla_policy TCP_POLICY[] = {[CTA_PROTOINFO_TCP_STATE] = {.type = NLA_U8}};
-    struct nlattr *attrs[LENGTH(POLICY)];
-    struct nlattr *info[LENGTH(INFO_POLICY)];
-    struct nlattr *tcp[LENGTH(TCP_POLICY)];
+    struct nlattr *attrs[countof(POLICY)];
+    struct nlattr *info[countof(INFO_POLICY)];
+    struct nlattr *tcp[countof(TCP_POLICY)];
     struct nfgenmsg header;
 
-    if (!parse_header_and_attributes(message, &header, sizeof header, POLICY, attrs, LENGTH(attrs))) {
+    if (!parse_header_and_attributes(message, &header, sizeof header, POLICY, attrs, countof(attrs))) {
         return TCP_CONNTRACK_NONE;
     }
-    if (!parse_nested_attributes(attrs[CTA_PROTOINFO], INFO_POLICY, info, LENGTH(info))) {
+    if (!parse_nested_attributes(attrs[CTA_PROTOINFO], INFO_POLICY, info, countof(info))) {
         return TCP_CONNTRACK_NONE;
     }
-    if (!parse_nested_attributes(info[CTA_PROTOINFO_TCP], TCP_POLICY, tcp, LENGTH(tcp))) {
+    if (!parse_nested_attributes(info[CTA_PROTOINFO_TCP], TCP_POLICY, tcp, countof(tcp))) {
         return TCP_CONNTRACK_NONE;
     }
     if (tcp[CTA_PROTOINFO_TCP_STATE] == NULL) {

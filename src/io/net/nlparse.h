@@ -27,7 +27,7 @@
 
 /* Parses an NLMSG_ERROR or NLMSG_DONE message. Returns 0 or the kernel's -errno, and always
  * sets *ret_reason. */
-NODISCARD int nlparse_ack(const struct nlmsghdr *message, struct kernel_reason *ret_reason);
+[[nodiscard]] int nlparse_ack(const struct nlmsghdr *message, struct kernel_reason *ret_reason);
 
 struct parsed_link
 {
@@ -45,7 +45,7 @@ struct parsed_link
 };
 
 /* Parses RTM_NEWLINK or RTM_DELLINK. */
-NODISCARD bool nlparse_link(const struct nlmsghdr *message, struct parsed_link *ret);
+[[nodiscard]] bool nlparse_link(const struct nlmsghdr *message, struct parsed_link *ret);
 
 /* Returns whether the interface is a port of a bridge, a bond or the like. The master then receives its
  * packets. */
@@ -64,7 +64,7 @@ struct parsed_address
 };
 
 /* Parses RTM_NEWADDR or RTM_DELADDR of IPv4 or IPv6. */
-NODISCARD bool nlparse_address(const struct nlmsghdr *message, struct parsed_address *ret);
+[[nodiscard]] bool nlparse_address(const struct nlmsghdr *message, struct parsed_address *ret);
 
 struct parsed_hop
 {
@@ -90,7 +90,7 @@ struct parsed_route
 };
 
 /* Parses RTM_NEWROUTE or RTM_DELROUTE of IPv4 or IPv6. */
-NODISCARD bool nlparse_route(const struct nlmsghdr *message, struct parsed_route *ret);
+[[nodiscard]] bool nlparse_route(const struct nlmsghdr *message, struct parsed_route *ret);
 
 struct parsed_rule
 {
@@ -104,7 +104,7 @@ struct parsed_rule
 };
 
 /* Parses RTM_NEWRULE or RTM_DELRULE of IPv4 or IPv6. */
-NODISCARD bool nlparse_rule(const struct nlmsghdr *message, struct parsed_rule *ret);
+[[nodiscard]] bool nlparse_rule(const struct nlmsghdr *message, struct parsed_rule *ret);
 
 struct parsed_neighbour
 {
@@ -114,7 +114,7 @@ struct parsed_neighbour
 };
 
 /* Parses RTM_NEWNEIGH of IPv4 or IPv6. */
-NODISCARD bool nlparse_neighbour(const struct nlmsghdr *message, struct parsed_neighbour *ret);
+[[nodiscard]] bool nlparse_neighbour(const struct nlmsghdr *message, struct parsed_neighbour *ret);
 
 struct parsed_tc
 {
@@ -126,7 +126,7 @@ struct parsed_tc
 };
 
 /* Parses RTM_NEWQDISC or RTM_NEWTFILTER. */
-NODISCARD bool nlparse_tc(const struct nlmsghdr *message, struct parsed_tc *ret);
+[[nodiscard]] bool nlparse_tc(const struct nlmsghdr *message, struct parsed_tc *ret);
 
 /* One direction of a connection that netfilter tracks. */
 struct parsed_tuple
@@ -137,13 +137,13 @@ struct parsed_tuple
 };
 
 /* Parses a conntrack entry. Returns false also for a protocol without ports, such as ICMP. */
-NODISCARD bool nlparse_conntrack(const struct nlmsghdr *message, struct parsed_tuple *ret_original,
-                                 struct parsed_tuple *ret_reply);
+[[nodiscard]] bool nlparse_conntrack(const struct nlmsghdr *message, struct parsed_tuple *ret_original,
+                                     struct parsed_tuple *ret_reply);
 
 /* Returns the state of a conntrack entry for TCP, or TCP_CONNTRACK_NONE if it has none. */
 uint8_t nlparse_conntrack_tcp_state(const struct nlmsghdr *message);
 
 /* Parses an entry of a dump of sockets (SOCK_DIAG_BY_FAMILY). */
-NODISCARD bool nlparse_socket(const struct nlmsghdr *message, struct inet_diag_msg *ret);
+[[nodiscard]] bool nlparse_socket(const struct nlmsghdr *message, struct inet_diag_msg *ret);
 
 #endif

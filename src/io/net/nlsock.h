@@ -57,16 +57,16 @@ struct nl_msg *nlsock_new_sized_message(size_t capacity, int type, int flags, co
 void nlsock_free_message(struct nl_msg **message);
 
 /* Appends an IPv4 or IPv6 address as an attribute. Returns 0, or a negative number if the message is full. */
-NODISCARD int nlsock_put_addr(struct nl_msg *message, int type, const struct addr *addr);
+[[nodiscard]] int nlsock_put_addr(struct nl_msg *message, int type, const struct addr *addr);
 
 /* ------------------------------------------------------------------ sockets */
 
 /* Opens a socket for requests of a protocol such as NETLINK_ROUTE. Returns 0 or -errno. */
-NODISCARD int nlsock_open(int protocol, struct nl_sock **ret);
+[[nodiscard]] int nlsock_open(int protocol, struct nl_sock **ret);
 
 /* Opens a non-blocking rtnetlink socket for notifications. The socket has not joined any multicast group.
  * Returns 0 or -errno. */
-NODISCARD int nlsock_open_monitor(struct nl_sock **ret);
+[[nodiscard]] int nlsock_open_monitor(struct nl_sock **ret);
 
 /* Closes *sock, which may be NULL, and sets it to NULL. */
 void nlsock_close(struct nl_sock **sock);
@@ -74,7 +74,7 @@ void nlsock_close(struct nl_sock **sock);
 /* Receives one datagram, and passes its messages to the handler.
  *
  * Returns 0, -EAGAIN if no datagram is waiting, -ENOBUFS if messages were lost, or another -errno. */
-NODISCARD int nlsock_receive(struct nl_sock *sock, nlsock_handler *handler, void *ud);
+[[nodiscard]] int nlsock_receive(struct nl_sock *sock, nlsock_handler *handler, void *ud);
 
 /* ------------------------------------------------------------------ requests on an open socket */
 
@@ -84,8 +84,8 @@ NODISCARD int nlsock_receive(struct nl_sock *sock, nlsock_handler *handler, void
  * If the handler stops a dump early, the socket should be closed, because the kernel starts no new dump on a
  * socket whose last dump is unfinished. Returns 0, NLSOCK_INTERRUPTED or -errno.
  */
-NODISCARD int nlsock_send_request(struct nl_sock *sock, struct nl_msg *request, nlsock_handler *handler,
-                                  void *ud);
+[[nodiscard]] int nlsock_send_request(struct nl_sock *sock, struct nl_msg *request, nlsock_handler *handler,
+                                      void *ud);
 
 /* Receives the kernel's ack of the request with the given index. `err` is 0 or -errno. */
 typedef void nlsock_ack_handler(void *ud, size_t index, int err, const struct kernel_reason *reason);
@@ -93,8 +93,8 @@ typedef void nlsock_ack_handler(void *ud, size_t index, int err, const struct ke
 /* Sends up to NLSOCK_BATCH_MAX changes with one system call, and passes each ack to the handler.
  *
  * Returns 0 if the kernel accepted or rejected every request, and -errno if an ack is missing. */
-NODISCARD int nlsock_send_batch(struct nl_sock *sock, struct nl_msg *const *requests, size_t n,
-                                nlsock_ack_handler *handler, void *ud);
+[[nodiscard]] int nlsock_send_batch(struct nl_sock *sock, struct nl_msg *const *requests, size_t n,
+                                    nlsock_ack_handler *handler, void *ud);
 
 /* ------------------------------------------------------------------ requests with a socket of their own
  * These functions accept NULL as `request`, and return -ENOMEM for it. The caller keeps the request. */
@@ -103,17 +103,17 @@ NODISCARD int nlsock_send_batch(struct nl_sock *sock, struct nl_msg *const *requ
  *
  * Returns 0 or -errno. If `ret_reason` is not NULL, it receives the kernel's error message, which may be
  * empty. */
-NODISCARD int nlsock_send_change(struct nl_msg *request, struct kernel_reason *ret_reason);
+[[nodiscard]] int nlsock_send_change(struct nl_msg *request, struct kernel_reason *ret_reason);
 
 /* Sends a query or a dump request, and passes each reply to the handler. Returns 0, NLSOCK_INTERRUPTED or
  * -errno. */
-NODISCARD int nlsock_send_query(int protocol, struct nl_msg *request, nlsock_handler *handler, void *ud);
+[[nodiscard]] int nlsock_send_query(int protocol, struct nl_msg *request, nlsock_handler *handler, void *ud);
 
 /* Dumps the routes or rules of the address family that the request's header names.
  *
  * The function reads at most `max_messages` messages, or all if that is 0. A kernel that lacks the family has
  * an empty list. The list may be inconsistent if it changes meanwhile. Returns 0 or -errno. */
-NODISCARD int nlsock_dump_family(struct nl_msg *request, unsigned max_messages, nlsock_handler *handler,
-                                 void *ud);
+[[nodiscard]] int nlsock_dump_family(struct nl_msg *request, unsigned max_messages, nlsock_handler *handler,
+                                     void *ud);
 
 #endif

@@ -39,7 +39,7 @@ static int send_query(int fd, struct sockaddr_storage *to, socklen_t len, uint16
     struct iovec parts[] = {{.iov_base = &id, .iov_len = sizeof id},
                             {.iov_base = (char *)DNS_QUERY, .iov_len = sizeof DNS_QUERY - 1}};
     const struct msghdr header = {
-        .msg_name = to, .msg_namelen = len, .msg_iov = parts, .msg_iovlen = LENGTH(parts)};
+        .msg_name = to, .msg_namelen = len, .msg_iov = parts, .msg_iovlen = countof(parts)};
 
     return sendmsg(fd, &header, 0) < 0 ? -errno : 0;
 }

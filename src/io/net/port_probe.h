@@ -30,7 +30,7 @@ struct port_probe
 /* Sends the probe. Returns its socket, which the caller must close, or a negative errno. The socket of a SYN
  * becomes writable at an answer, and that of a query readable. The caller must close the former at once, or
  * the kernel completes the handshake after 0.2 s. */
-NODISCARD int port_probe_send(const struct port_probe *probe);
+[[nodiscard]] int port_probe_send(const struct port_probe *probe);
 
 /* Returns what has come back so far, and does not block. Only the first call sees an answer. */
 enum probe_result port_probe_read(const struct port_probe *probe, int fd);

@@ -24,10 +24,10 @@ struct redirect_list
 };
 
 /* Stores the kernel's redirects in `list`, as many as fit. Returns 0 or -errno. */
-NODISCARD int redirect_read_all(struct redirect_list *list);
+[[nodiscard]] int redirect_read_all(struct redirect_list *list);
 
 /* Removes the redirects in `list`. IPv4 cannot remove a single one, so the kernel
  * forgets all its IPv4 redirects and path MTUs, as after `ip route flush cache`. Returns 0 or -errno. */
-NODISCARD int redirect_delete_from_kernel(const struct redirect_list *list);
+[[nodiscard]] int redirect_delete_from_kernel(const struct redirect_list *list);
 
 #endif

@@ -24,8 +24,8 @@ struct requester;
  * Starts the requester's thread. Whenever a request completes after its timeout, the event loop calls
  * `on_idle` with the duration of that request. Returns 0 or -errno.
  */
-NODISCARD int requester_open(struct requester **ret, uv_loop_t *loop,
-                             void (*on_idle)(void *ud, uint64_t duration_ms), void *ud);
+[[nodiscard]] int requester_open(struct requester **ret, uv_loop_t *loop,
+                                 void (*on_idle)(void *ud, uint64_t duration_ms), void *ud);
 
 /* Waits for the running request, stops the thread and frees the requester, which may be NULL. */
 void requester_close(struct requester *requester);
@@ -48,8 +48,8 @@ int requester_suspend_timeout(struct requester *requester);
  * in time, the modified copy is written back to `arg`. If `requester` is NULL, request(arg) runs directly.
  *
  * Returns the result of request(), REQUESTER_LATE, REQUESTER_BUSY or -ENOMEM. */
-NODISCARD int requester_run_request(struct requester *requester, int (*request)(void *arg), void *arg,
-                                    size_t size);
+[[nodiscard]] int requester_run_request(struct requester *requester, int (*request)(void *arg), void *arg,
+                                        size_t size);
 
 /* Registers a callback for the request that has just returned REQUESTER_LATE. When that request completes,
  * the loop calls `on_late_result` with the request's copy of its argument and with its result. */

@@ -63,12 +63,12 @@ typedef bool route_cb(void *ud, const struct route *route);
 
 /* Calls `cb` for each next hop of the unicast routes in `table` whose protocol number is `mark`. If `mark` is
  * 0, the first ROUTE_DUMP_MESSAGES_MAX routes of any protocol are read. Returns 0 or -errno. */
-NODISCARD int route_for_each_hop(uint8_t family, uint32_t table, uint8_t mark, route_cb *cb, void *ud);
+[[nodiscard]] int route_for_each_hop(uint8_t family, uint32_t table, uint8_t mark, route_cb *cb, void *ud);
 
 /* Reads the on-link subnets and all gateways of the main table, up to the capacity of the list. Host routes,
  * default routes, and routes to link-local or multicast addresses do not count as subnets. Returns 0 or
  * -errno. */
-NODISCARD int route_read_subnets_and_gateways(struct route_list *ret);
+[[nodiscard]] int route_read_subnets_and_gateways(struct route_list *ret);
 
 /* The input and output of route_read_default_gateways(). */
 struct gateways
@@ -81,12 +81,12 @@ struct gateways
 
 /* Finds the first default route that has gateways, and stores them in `gateways`, which points to a struct
  * gateways. Returns 0 or -errno. The function has the signature of a callback of requester_run_request(). */
-NODISCARD int route_read_default_gateways(void *gateways);
+[[nodiscard]] int route_read_default_gateways(void *gateways);
 
 /* Reads what route_read_subnets_and_gateways() reads, and the default gateways of both families on all
  * interfaces, with a single dump for each family. Returns 0 or -errno. */
-NODISCARD int route_read_main_table(struct route_list *ret_list, struct gateways *ret_ipv4,
-                                    struct gateways *ret_ipv6);
+[[nodiscard]] int route_read_main_table(struct route_list *ret_list, struct gateways *ret_ipv4,
+                                        struct gateways *ret_ipv6);
 
 /* The input and output of route_look_up_next_hop(): an outgoing packet with a local source, or an incoming
  * IPv4 packet. */
@@ -102,7 +102,7 @@ struct route_packet
  *
  * Returns 0, or -errno if there is no route. The error is -EINVAL or -EXDEV for an incoming packet that a
  * strict rp_filter would drop. The function has the signature of a callback of requester_run_request(). */
-NODISCARD int route_look_up_next_hop(void *packet);
+[[nodiscard]] int route_look_up_next_hop(void *packet);
 
 /* Returns whether the kernel has the local route for an address of that interface, or false if the lookup
  * fails. A work queue adds the route of an IPv6 address some time after the address itself. */
@@ -110,7 +110,7 @@ bool route_is_local(const struct addr *addr, int ifindex);
 
 /* Looks up the routing table of the VRF `name`. Returns 0, -ENODEV if there is no such VRF, or another
  * -errno. */
-NODISCARD int route_find_vrf_table(const char *name, uint32_t *ret);
+[[nodiscard]] int route_find_vrf_table(const char *name, uint32_t *ret);
 
 /* ------------------------------------------------------------------ the host's policy routing rules
  *
@@ -147,6 +147,6 @@ struct host_rules
 
 /* Reads the host's rules for single source addresses, without the rules that vipd added. At most
  * ROUTE_DUMP_MESSAGES_MAX rules of each address family are examined. Returns 0 or -errno. */
-NODISCARD int host_rules_read(struct host_rules *ret);
+[[nodiscard]] int host_rules_read(struct host_rules *ret);
 
 #endif

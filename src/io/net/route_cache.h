@@ -9,6 +9,6 @@
 
 /* Makes the sockets that use a route of the main table that contains `addr` look up their routes again. This
  * function may wait for the kernel's rtnl lock. Returns 0 or -errno. */
-NODISCARD int route_cache_invalidate_ipv6(const struct addr *addr);
+[[nodiscard]] int route_cache_invalidate_ipv6(const struct addr *addr);
 
 #endif

@@ -20,7 +20,7 @@ struct found_route
 };
 
 /* Returns 0 or -errno. */
-NODISCARD int route_finder_open(struct route_finder **ret);
+[[nodiscard]] int route_finder_open(struct route_finder **ret);
 
 /* Frees *finder, which may be NULL, and sets it to NULL. */
 void route_finder_close(struct route_finder **finder);

@@ -36,7 +36,7 @@ static int pass_over_routes(int fd)
         BPF_STMT(BPF_RET | BPF_K, 0),
         BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
     };
-    return socket_filter(fd, filter, LENGTH(filter));
+    return socket_filter(fd, filter, countof(filter));
 }
 
 static int open_monitor(struct nl_sock **ret)

@@ -61,28 +61,28 @@ struct rtsock
 };
 
 /* Opens the socket. Returns 0 or -errno. */
-NODISCARD int rtsock_open(struct rtsock *sock, bool monitor);
+[[nodiscard]] int rtsock_open(struct rtsock *sock, bool monitor);
 /* Closes the socket, if it is open. */
 void rtsock_close(struct rtsock *sock);
 
 /* Request socket: whether the kernel keeps RTSOCK_MARK with an address, tried with one on the loopback interface. 0, RTSOCK_NONE: it does not;
  * -errno. */
-NODISCARD int rtsock_keeps_marks(struct rtsock *sock);
+[[nodiscard]] int rtsock_keeps_marks(struct rtsock *sock);
 
 /* Monitor: takes one datagram and calls cb for what is in it. 0, -EAGAIN: nothing there, -ENOBUFS: the kernel dropped
  * some, only a dump tells the truth again; or another -errno. */
-NODISCARD int rtsock_read(struct rtsock *sock, rtsock_cb *cb, void *ud);
+[[nodiscard]] int rtsock_read(struct rtsock *sock, rtsock_cb *cb, void *ud);
 
 /* Request socket: all that the kernel has now, of RTM_GETLINK or RTM_GETADDR. 0, NLSOCK_INTERRUPTED or -errno. */
-NODISCARD int rtsock_dump(struct rtsock *sock, uint16_t type, rtsock_cb *cb, void *ud);
+[[nodiscard]] int rtsock_dump(struct rtsock *sock, uint16_t type, rtsock_cb *cb, void *ud);
 
 /* Request socket: submits up to RTSOCK_BATCH requests with one system call and collects the answers. 0 when each was
  * answered (see result), or -errno, those without an answer then having -ETIMEDOUT. */
 #define RTSOCK_BATCH NLSOCK_BATCH_MAX
-NODISCARD int rtsock_submit(struct rtsock *sock, struct rtsock_request *requests, int n);
+[[nodiscard]] int rtsock_submit(struct rtsock *sock, struct rtsock_request *requests, int n);
 
 /* Request socket: whether and where the kernel has an IPv6 address, on that interface or, with 0, on any. 0, RTSOCK_NONE or -errno. (For IPv4 the kernel has
  * no such question.) */
-NODISCARD int rtsock_lookup6(struct rtsock *sock, const struct addr *addr, int ifindex, struct mirror_address *ret);
+[[nodiscard]] int rtsock_lookup6(struct rtsock *sock, const struct addr *addr, int ifindex, struct mirror_address *ret);
 
 #endif

@@ -16,27 +16,28 @@
  * Opens a raw socket for the address family 4 or 6. Returns its descriptor or a negative errno. The kernel
  * copies every received TCP segment for such a socket, so the caller should close it soon.
  */
-NODISCARD int tickle_open_socket(uint8_t family);
+[[nodiscard]] int tickle_open_socket(uint8_t family);
 
 /*
  * Sends one tickle ACK from the connection's local end, whose address this host must have, to its remote
  * end. `ifindex` is the interface of a link-local address, or 0, and `variant` is below TICKLE_VARIANTS.
  * Returns 0 or a negative errno; never waits.
  */
-NODISCARD int tickle_send(int fd, const struct connection *connection, unsigned ifindex, unsigned variant);
+[[nodiscard]] int tickle_send(int fd, const struct connection *connection, unsigned ifindex,
+                              unsigned variant);
 
 /* Sends a reset with that sequence number in the same way, between addresses that are not link-local. */
-NODISCARD int tickle_send_reset(int fd, const struct connection *connection, uint32_t sequence);
+[[nodiscard]] int tickle_send_reset(int fd, const struct connection *connection, uint32_t sequence);
 
 /* Sends a SYN-ACK in the same way. A client replies with an ACK (RFC 5961, 4.2). Unlike a tickle ACK, it
  * creates no conntrack entry on this host, which would clash with that of a port forward. */
-NODISCARD int tickle_send_syn_ack(int fd, const struct connection *connection);
+[[nodiscard]] int tickle_send_syn_ack(int fd, const struct connection *connection);
 
 /* Opens a socket like tickle_open_socket(), which may send from the addresses of other hosts. */
-NODISCARD int tickle_open_transparent_socket(uint8_t family);
+[[nodiscard]] int tickle_open_transparent_socket(uint8_t family);
 
 /* Sends a SYN through such a socket, from the connection's remote end to its local end. A server that has the
  * connection replies with an ACK (RFC 5961, 4.2). Connection tracking translates a SYN with any number. */
-NODISCARD int tickle_send_syn_to_server(int fd, const struct connection *connection);
+[[nodiscard]] int tickle_send_syn_to_server(int fd, const struct connection *connection);
 
 #endif

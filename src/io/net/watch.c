@@ -95,7 +95,7 @@ struct watch
 
 #define RANGE_STEPS 3
 #define FILTER_MAX (32 + 2 * RANGES_MAX * RANGE_STEPS)
-_Static_assert(FILTER_MAX <= BPF_MAXINSNS, "the kernel takes it");
+static_assert(FILTER_MAX <= BPF_MAXINSNS, "the kernel takes it");
 
 struct filter
 {

@@ -31,7 +31,7 @@ struct watch_ops
 struct worker;
 
 /* The worker closes its sockets, and is not stopped while the loop runs. */
-NODISCARD int watch_init(struct watch **ret, uv_loop_t *loop, struct worker *worker, const struct watch_ops *ops, void *ud);
+[[nodiscard]] int watch_init(struct watch **ret, uv_loop_t *loop, struct worker *worker, const struct watch_ops *ops, void *ud);
 
 /* Stops; the loop frees it. Takes NULL. */
 void watch_close(struct watch *watch);
@@ -39,14 +39,14 @@ void watch_close(struct watch *watch);
 /* Watches exactly these interfaces, n of 0..LINKS_MAX. To be called again when interfaces came, went or were recreated:
  * those that are watched stay so without a gap. An interface that is not there or has no Ethernet address is skipped.
  * 0, or the first -errno (-EPERM without CAP_NET_RAW); the others are watched all the same. */
-NODISCARD int watch_set_links(struct watch *watch, const char (*names)[DEV_SIZE], int n);
+[[nodiscard]] int watch_set_links(struct watch *watch, const char (*names)[DEV_SIZE], int n);
 
 /* Whether routers are listened for, from the next watch_set_links() on: then each IPv4 packet passes one more filter. True: it was not so before. */
 bool watch_set_routers(struct watch *watch, bool on);
 
 /* From now on, of ARP only what is about one of these addresses (others are skipped) reaches the loop, and answers to this host; before, all of it.
  * Of many scattered addresses, some in between may pass, too. 0 or -errno: more than that passes on some interface. */
-NODISCARD int watch_set_addresses(struct watch *watch, const struct addr *addrs, size_t n);
+[[nodiscard]] int watch_set_addresses(struct watch *watch, const struct addr *addrs, size_t n);
 
 /* How many have passed the kernel's filter. */
 uint64_t watch_frames(const struct watch *watch);

@@ -13,11 +13,11 @@
 struct credential;
 
 /* Generates a private key in the form in which it is stored. Returns 0, or -EIO if OpenSSL fails. */
-NODISCARD int credential_generate_key(uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len);
+[[nodiscard]] int credential_generate_key(uint8_t ret[CREDENTIAL_PRIVATE_MAX], size_t *ret_len);
 
 /* Loads a stored private key. Returns 0, -ENOMEM, or -EBADMSG if the bytes are not a key. The caller frees
  * *ret with credential_close(). */
-NODISCARD int credential_open(struct credential **ret, const uint8_t *der, size_t len);
+[[nodiscard]] int credential_open(struct credential **ret, const uint8_t *der, size_t len);
 
 /* Frees a credential, which may be NULL. */
 void credential_close(struct credential *credential);
@@ -27,8 +27,8 @@ const uint8_t *credential_get_public_key(const struct credential *credential);
 
 /* Signs `data` with the private key. The signature has *ret_len bytes. Returns 0, or -EIO if OpenSSL fails.
  */
-NODISCARD int credential_sign(const struct credential *credential, const void *data, size_t len,
-                              uint8_t ret[PROOF_MAX], size_t *ret_len);
+[[nodiscard]] int credential_sign(const struct credential *credential, const void *data, size_t len,
+                                  uint8_t ret[PROOF_MAX], size_t *ret_len);
 
 /* Returns whether `proof` is a valid signature of `data` for the public key `public`. */
 bool credential_verify_signature(const uint8_t public[CREDENTIAL_SIZE], const void *data, size_t len,

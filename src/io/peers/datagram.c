@@ -34,8 +34,8 @@ struct datagram
     struct mmsghdr headers[BATCH];
     struct iovec vectors[BATCH];
     struct sockaddr_storage names[BATCH];
-    _Alignas(struct cmsghdr) char controls[BATCH][CMSG_SPACE(sizeof(uint32_t))];
-    _Alignas(8) uint8_t slots[BATCH][SLOT_SIZE];
+    alignas(struct cmsghdr) char controls[BATCH][CMSG_SPACE(sizeof(uint32_t))];
+    alignas(8) uint8_t slots[BATCH][SLOT_SIZE];
 };
 
 /* ------------------------------------------------------------------------------------------------------- receiving */
@@ -147,7 +147,7 @@ static void count_error(struct datagram_counters *counters, int error)
 /* Sends like sendto(), but overrides the socket's DSCP with 0. */
 static ssize_t send_unmarked(const struct datagram *datagram, struct sockaddr_storage *name, socklen_t name_len, const void *data, size_t len)
 {
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {0};
+    alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {0};
     struct iovec vector = {.iov_base = (void *)(uintptr_t)data, .iov_len = len};
     struct msghdr header = {
         .msg_name = name, .msg_namelen = name_len, .msg_iov = &vector, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof control};

@@ -27,7 +27,7 @@ struct datagram_counters
 typedef void datagram_received(void *ud, const struct endpoint *from, const void *data, size_t len);
 
 /* Binds to `at`; port 0: the kernel chooses. -errno of the socket. */
-NODISCARD int datagram_init(struct datagram **ret, uv_loop_t *loop, const struct endpoint *at,
+[[nodiscard]] int datagram_init(struct datagram **ret, uv_loop_t *loop, const struct endpoint *at,
                             datagram_received *received, void *ud);
 
 /* received() is not called after this; the loop frees it. Takes NULL. */
@@ -44,7 +44,7 @@ bool datagram_send_unmarked(struct datagram *datagram, const struct endpoint *to
  * the queue: so a flood of what nobody wants does not crowd out the rest. n = 0: drops all. n at most
  * DATAGRAM_ALLOW_MAX. -errno of setsockopt(2); what was allowed before stays. */
 #define DATAGRAM_ALLOW_MAX 1024
-NODISCARD int datagram_allow(struct datagram *datagram, uint32_t offset, const uint32_t *words, size_t n);
+[[nodiscard]] int datagram_allow(struct datagram *datagram, uint32_t offset, const uint32_t *words, size_t n);
 
 const struct datagram_counters *datagram_counters(const struct datagram *datagram);
 struct endpoint datagram_at(const struct datagram *datagram);

@@ -148,7 +148,7 @@ static const struct
     [CONN_REFUSING] = {"refusing", 1 << CONN_CLOSED, 0},
     [CONN_CLOSED] = {"closed", 0, 0},
 };
-_Static_assert(LENGTH(STATES) == CONN_STATES_N, "every state has a row");
+static_assert(countof(STATES) == CONN_STATES_N, "every state has a row");
 
 /*
  * Moves the connection to the state `next`, and aborts if STATES does not allow that. No other function may

@@ -105,7 +105,7 @@ struct peer_info
 /* Listens and, from the first run of the loop, accepts. `hello` gives what changes rarely: cluster_id, founded,
  * identity, run (not 0), founders, version; the rest is filled in here. Sets SIGPIPE to be ignored. -EINVAL: a
  * configuration or hello that makes no sense; else what the kernel says of the listening socket. */
-NODISCARD int peers_init(struct peers **ret, uv_loop_t *loop, const struct peers_config *config,
+[[nodiscard]] int peers_init(struct peers **ret, uv_loop_t *loop, const struct peers_config *config,
                          const struct hello *hello, const struct peers_ops *ops, void *ud);
 
 /* No callback of ops after this; closed (may be NULL) is the last of all, from the loop. NULL: calls closed at once. */
@@ -116,7 +116,7 @@ void peers_close(struct peers *peers, void (*closed)(void *ud), void *ud);
 void peers_expect(struct peers *peers, uint64_t id, const uint8_t credential[CREDENTIAL_SIZE]);
 
 /* For the connections to come. -EINVAL as in peers_init(). */
-NODISCARD int peers_set_hello(struct peers *peers, const struct hello *hello);
+[[nodiscard]] int peers_set_hello(struct peers *peers, const struct hello *hello);
 
 /* From now on the first of 1..TLS_KEYS_MAX keys is used for dialling, and each is accepted. What was made with a key that is
  * accepted no more ends at once: connections and the sessions of datagrams; the rest stays as it is. */
@@ -131,10 +131,10 @@ void peers_by_key(const struct peers *peers, unsigned *ret_used, unsigned *ret_o
 
 /* Keep a connection to this peer, from now on; or its address has changed (a connection in use stays). -EINVAL: id 0 or
  * this node's own, no address or port; -EAFNOSUPPORT: not of the listening family; -ENOSPC: NODES_MAX are set. */
-NODISCARD int peers_set(struct peers *peers, uint64_t id, const struct endpoint *at);
+[[nodiscard]] int peers_set(struct peers *peers, uint64_t id, const struct endpoint *at);
 /* Take connections of this peer without dialling it: where it is is not known yet. As peers_set(); one that is set stays
  * as it is. */
-NODISCARD int peers_welcome(struct peers *peers, uint64_t id);
+[[nodiscard]] int peers_welcome(struct peers *peers, uint64_t id);
 /* Ends it, telling disconnected(). An id that is not set is fine. */
 void peers_unset(struct peers *peers, uint64_t id);
 /* Ends the peer's connections and its sessions of datagrams, so that nothing passes until both nodes have accepted a new hello. */
@@ -162,20 +162,20 @@ uint64_t peers_get_tcp_only_ms(const struct peers *peers, uint64_t id);
 /* Queue a message. -ENOTCONN: no connection in use; -EMSGSIZE: longer than the channel may be; -ENOBUFS: the queue is
  * full; -ENOMEM; -EINVAL: HELLO and PING are not for callers. On CHANNEL_RAFT a full queue drops the message and
  * returns 0: Raft repeats. 0 does not mean that it arrives: disconnected() tells that some may not have. */
-NODISCARD int peers_send(struct peers *peers, uint64_t id, enum channel channel, const void *data, size_t len);
+[[nodiscard]] int peers_send(struct peers *peers, uint64_t id, enum channel channel, const void *data, size_t len);
 
 /* Fills in the rest of a hello for a guest, with the proof that this node has its credential (tls_session_proves()). -ENOTCONN: it is gone. */
-NODISCARD int peers_prove(struct peers *peers, uint64_t guest, struct hello *hello);
+[[nodiscard]] int peers_prove(struct peers *peers, uint64_t guest, struct hello *hello);
 /* The answer to what a guest asked; nothing happens when it is gone. */
 void peers_answer_guest(struct peers *peers, uint64_t guest, const void *data, size_t len);
 
 /* Datagrams: with keys of the connections of a pair, which outlive those (session.c). The peer is one that connected()
  * told of in this run of this node, though it need not be connected now.
  * Writes len + SEAL_OVERHEAD bytes. -ENOKEY: there has been no connection yet; -EIO. */
-NODISCARD int peers_seal(struct peers *peers, uint64_t id, const void *plain, size_t len, uint8_t *ret);
+[[nodiscard]] int peers_seal(struct peers *peers, uint64_t id, const void *plain, size_t len, uint8_t *ret);
 /* Opens what came: *ret_len bytes (at most len - SEAL_OVERHEAD) that peer *ret_id sent, and that come for the first time.
  * -EBADMSG: forged, replayed, or nothing of ours; -ENOKEY: of no session that there is. Both are counted. */
-NODISCARD int peers_open(struct peers *peers, const void *datagram, size_t len, uint8_t *ret, size_t *ret_len,
+[[nodiscard]] int peers_open(struct peers *peers, const void *datagram, size_t len, uint8_t *ret, size_t *ret_len,
                          uint64_t *ret_id);
 /* The ids by which datagrams may come now; how many. What has no such id peers_open() would not open. */
 #define PEERS_SESSIONS_MAX (NODES_MAX * 8)
@@ -192,7 +192,7 @@ bool peers_was_recently_connected(const struct peers *peers, uint64_t id);
 bool peers_was_asked(const struct peers *peers, uint64_t id);
 /* Why there is no connection to this peer: the reason of the last refusal, by this side or the other, since there was one; "" = none. */
 const char *peers_refusal(const struct peers *peers, uint64_t id);
-NODISCARD int peers_info(const struct peers *peers, uint64_t id, struct peer_info *ret); /* -ENOENT: not set */
+[[nodiscard]] int peers_info(const struct peers *peers, uint64_t id, struct peer_info *ret); /* -ENOENT: not set */
 const struct peers_counters *peers_counters(const struct peers *peers);
 /* Where it listens, with the port that the kernel chose. */
 struct endpoint peers_listening(const struct peers *peers);

@@ -163,9 +163,9 @@ void peers_greeting(struct peers *peers, uint64_t to, struct hello *ret);
 void conn_enter(struct conn *conn, enum conn_state next); /* the one writer of its state */
 uint32_t conn_patience(const struct conn *conn); /* how long a part of the handshake may take */
 /* `refused`: the other's hello, which this one refuses with that reason; else NULL. */
-NODISCARD int conn_greet(struct conn *conn, const struct hello *refused, const char *refusal);
+[[nodiscard]] int conn_greet(struct conn *conn, const struct hello *refused, const char *refusal);
 bool conn_is_lower(const struct conn *conn);
-NODISCARD int conn_ping(struct conn *conn, uint64_t link);
+[[nodiscard]] int conn_ping(struct conn *conn, uint64_t link);
 uint64_t conn_ping_link(const struct frame *frame);
 bool conn_is_duplicate(const struct conn *conn, const struct hello *hello);
 /* Whether the hello is acceptable, as far as the mesh knows; false: reason is filled in. */
@@ -180,12 +180,12 @@ void peers_plan(struct peers *peers, struct peer *peer);
 void peers_dial_failed(struct peers *peers, struct peer *peer, bool refused);
 
 /* listen.c */
-NODISCARD int peers_listen(struct peers *peers);
+[[nodiscard]] int peers_listen(struct peers *peers);
 void peers_accept_waiting(struct peers *peers); /* the connection that peers->accept_waits tells of */
 
 /* session.c */
 /* The hello was admitted: this end can open what the other seals with the connection's keys. -ENOENT: no peer; -EIO. */
-NODISCARD int session_add(struct conn *conn);
+[[nodiscard]] int session_add(struct conn *conn);
 /* The connection is in use: this end seals with its keys, and those of other runs of the peer are gone. */
 void session_use(struct conn *conn);
 void session_end_all(struct peers *peers, struct peer *peer);
@@ -203,14 +203,14 @@ void proof_take(struct conn *conn, struct hello *hello); /* the other's: what it
 void peers_tell_refused(struct conn *conn, enum refusal refusal, const struct hello *hello, const char *reason);
 
 /* The one message of a connection by an invitation. -EPROTO: it may not ask that, or not again. */
-NODISCARD int guest_asks(struct conn *conn, const struct frame *frame);
+[[nodiscard]] int guest_asks(struct conn *conn, const struct frame *frame);
 
 /* conn.c */
 /* A last message; then its end. */
 void conn_say_last(struct conn *conn, enum channel channel, const void *data, size_t len);
 struct conn *conn_new(struct peers *peers, bool dialled, uint64_t id);
-NODISCARD int conn_dial(struct conn *conn, const struct endpoint *to);
-NODISCARD int conn_accept(struct conn *conn);
+[[nodiscard]] int conn_dial(struct conn *conn, const struct endpoint *to);
+[[nodiscard]] int conn_accept(struct conn *conn);
 void conn_due(struct conn *conn); /* its due_ms has come */
 /* Ends it in any state; `why` for people. Tells disconnected() and plans the next attempt where that applies. */
 void conn_close(struct conn *conn, const char *why);

@@ -35,12 +35,12 @@ void seal_init(struct seal *seal, const uint8_t secret[SEAL_SECRET_SIZE]);
 void seal_end(struct seal *seal); /* nothing of it is left in memory; one that is all zero is fine, too */
 
 /* Which seal a datagram claims; before anything of it is proved. -EBADMSG: it is no sealed datagram of this version. */
-NODISCARD int seal_of(const void *datagram, size_t len, uint64_t *ret_id);
+[[nodiscard]] int seal_of(const void *datagram, size_t len, uint64_t *ret_id);
 
 #define SEAL_CIPHER "AES-256-GCM"
 
 /* Seals len bytes; writes len + SEAL_OVERHEAD. -EIO: the library failed. */
-NODISCARD int seal_put(struct seal *seal, const void *plain, size_t len, uint8_t *ret);
+[[nodiscard]] int seal_put(struct seal *seal, const void *plain, size_t len, uint8_t *ret);
 
 enum seal_outcome
 {
@@ -50,7 +50,7 @@ enum seal_outcome
 
 /* Opens a datagram that claims this seal; writes *ret_len bytes, at most len - SEAL_OVERHEAD. 0 or a seal_outcome; -EBADMSG:
  * it claims no seal, or another. On failure *ret may have been written, and is worthless. */
-NODISCARD int seal_take(struct seal *seal, const void *datagram, size_t len, uint8_t *ret,
+[[nodiscard]] int seal_take(struct seal *seal, const void *datagram, size_t len, uint8_t *ret,
                         size_t *ret_len);
 
 #endif

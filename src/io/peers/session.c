@@ -17,7 +17,7 @@
 #define LABEL_DIALLED "EXPORTER-vipd-1 datagrams of who dialled"
 #define LABEL_ACCEPTED "EXPORTER-vipd-1 datagrams of who accepted"
 
-_Static_assert(PEERS_SESSIONS_MAX == NODES_MAX * SESSIONS_PER_PEER, "what peers_sessions() tells is all there is");
+static_assert(PEERS_SESSIONS_MAX == NODES_MAX * SESSIONS_PER_PEER, "what peers_sessions() tells is all there is");
 
 /* ------------------------------------------------------------------------------------------------------- which there are */
 

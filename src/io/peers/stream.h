@@ -46,22 +46,22 @@ void stream_init(struct stream *stream, uv_loop_t *loop, struct tls *tls, uint8_
 
 /* Connect, from the address (any port) of `from` unless it is unspecified. Ends in opened() or broken(); -errno: at
  * once not. user_timeout_ms: TCP_USER_TIMEOUT (RFC 5482), how long sent bytes may go without an answer. */
-NODISCARD int stream_dial(struct stream *stream, const struct endpoint *from, const struct endpoint *to,
+[[nodiscard]] int stream_dial(struct stream *stream, const struct endpoint *from, const struct endpoint *to,
                           uint32_t user_timeout_ms);
 
 /* Take the connection that waits at the listening server; *ret_from: the other end. */
-NODISCARD int stream_accept(struct stream *stream, uv_stream_t *server, uint32_t user_timeout_ms,
+[[nodiscard]] int stream_accept(struct stream *stream, uv_stream_t *server, uint32_t user_timeout_ms,
                             struct endpoint *ret_from);
 
 /* Copies. -ENOTCONN: not opened, or ending; -EMSGSIZE: longer than the channel may be; -ENOMEM. A failure to write comes
  * as broken(). */
-NODISCARD int stream_send(struct stream *stream, enum channel channel, const void *data, size_t len);
+[[nodiscard]] int stream_send(struct stream *stream, enum channel channel, const void *data, size_t len);
 
 /* What is wrong with the other end, after broken() with -EKEYREJECTED. */
 enum tls_failure stream_failure(const struct stream *stream);
 
 /* After opened(): secret bytes that only both ends have (tls_session_export()), and the id of the key that opened it. */
-NODISCARD int stream_export(struct stream *stream, const char *label, void *ret, size_t len);
+[[nodiscard]] int stream_export(struct stream *stream, const char *label, void *ret, size_t len);
 uint64_t stream_key(const struct stream *stream);
 uint64_t stream_invited(const struct stream *stream); /* tls_session_invited() */
 

@@ -23,7 +23,7 @@
 struct tls;
 
 /* Without keys; `cluster` is the name that both ends must have. -ENOMEM. */
-NODISCARD int tls_init(struct tls **ret, const char *cluster);
+[[nodiscard]] int tls_init(struct tls **ret, const char *cluster);
 void tls_free(struct tls *tls); /* after the last of its sessions; NULL is fine */
 
 /* From now on the first key is offered and each is accepted. Sessions that stand stay. n: 1..TLS_KEYS_MAX. */
@@ -62,22 +62,22 @@ enum tls_outcome
 };
 
 /* `dialled`: this end begins; its first bytes can be taken at once. The keys are those of now. -ENOMEM. */
-NODISCARD int tls_session_init(struct tls_session **ret, struct tls *tls, bool dialled);
+[[nodiscard]] int tls_session_init(struct tls_session **ret, struct tls *tls, bool dialled);
 void tls_session_free(struct tls_session *session); /* NULL is fine */
 
 /* Bytes that came from the other end. -ENOMEM; -EKEYREJECTED: the session has failed, now (too many bytes before the
  * handshake is over) or before. */
-NODISCARD int tls_session_feed(struct tls_session *session, const void *bytes, size_t len);
+[[nodiscard]] int tls_session_feed(struct tls_session *session, const void *bytes, size_t len);
 
 /* Goes on with what was fed: *ret_len bytes of plaintext, 0 = no more for now; to be called until then. TLS_ENDED;
  * -EKEYREJECTED: the session has failed. In any case there may be bytes to be sent after it. */
-NODISCARD int tls_session_read(struct tls_session *session, void *buf, size_t size, size_t *ret_len);
+[[nodiscard]] int tls_session_read(struct tls_session *session, void *buf, size_t size, size_t *ret_len);
 
 /* The handshake is over: the other end has proved that it has the key, and knows that this end has. */
 bool tls_session_secured(const struct tls_session *session);
 
 /* 1..TLS_RECORD_MAX bytes of plaintext become one record, to be sent. -ENOTCONN: not secured, or failed; -ENOMEM. */
-NODISCARD int tls_session_write(struct tls_session *session, const void *data, size_t len);
+[[nodiscard]] int tls_session_write(struct tls_session *session, const void *data, size_t len);
 
 /* Bytes that are to be sent: how many there are, and up to `size` of them. */
 size_t tls_session_waiting(const struct tls_session *session);
@@ -96,6 +96,6 @@ bool tls_session_proves(struct tls_session *session, bool dialled, const struct 
 
 /* Secret bytes that only the two ends have (RFC 8446, 7.5), for what `label` names; both get the same. The session is
  * secured. -EIO: the library failed. */
-NODISCARD int tls_session_export(struct tls_session *session, const char *label, void *ret, size_t len);
+[[nodiscard]] int tls_session_export(struct tls_session *session, const char *label, void *ret, size_t len);
 
 #endif

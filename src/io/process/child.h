@@ -53,7 +53,7 @@ struct child_spec
 struct child;
 
 /* Never waits. 0; or -errno and nothing comes: no descriptors, no memory, too much of everything. */
-NODISCARD int child_start(struct child **ret, struct launcher *launcher, const struct child_spec *spec, const struct child_ops *ops,
+[[nodiscard]] int child_start(struct child **ret, struct launcher *launcher, const struct child_spec *spec, const struct child_ops *ops,
                           void *ud);
 
 /* Kills the program with its group, and calls ended() with CHILD_TIMED_OUT. It is for a caller that measures the time itself. */

@@ -29,7 +29,7 @@ static const char *const REFUSED[] = {
 
 static int refuse_all(scmp_filter_ctx filter)
 {
-    for (size_t i = 0; i < LENGTH(REFUSED); i++) {
+    for (size_t i = 0; i < countof(REFUSED); i++) {
         int call = seccomp_syscall_resolve_name(REFUSED[i]);
         if (call == __NR_SCMP_ERROR) {
             continue;
@@ -61,7 +61,7 @@ static int refuse_namespaces(scmp_filter_ctx filter)
             return err;
         }
     }
-    for (size_t i = 0; i < LENGTH(flags); i++) {
+    for (size_t i = 0; i < countof(flags); i++) {
         int err = seccomp_rule_add(filter, SCMP_ACT_ERRNO(EPERM), SCMP_SYS(clone), 1, CLONE_FLAGS(SCMP_CMP_MASKED_EQ, flags[i], flags[i]));
         if (err < 0) {
             return err;

@@ -7,6 +7,6 @@
 
 /* For this thread and those that come after it; needs no_new_privs. They fail with EPERM. Names that this kernel or
  * library does not know are left out. -errno: the kernel has no seccomp filters (-EINVAL), no memory. */
-NODISCARD int confine_calls(void);
+[[nodiscard]] int confine_calls(void);
 
 #endif

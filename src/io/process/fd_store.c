@@ -104,7 +104,7 @@ static bool arrange_descriptors(int daemon_fd, int listener_fd)
     return fcntl(FD_STORE_LISTENER_FD, F_SETFD, 0) == 0;
 }
 
-static _Noreturn void execute_helper(const char *path, int daemon_fd, int listener_fd)
+[[noreturn]] static void execute_helper(const char *path, int daemon_fd, int listener_fd)
 {
     static char *const ARGUMENTS[] = {HELPER_PROCESS_NAME, NULL};
     static char *const ENVIRONMENT[] = {NULL};

@@ -35,7 +35,7 @@ struct forked_job
     void *ud;
 };
 
-static _Noreturn void run_job_in_child(pid_t parent, int fd, const struct forked_job_ops *ops, void *ud)
+[[noreturn]] static void run_job_in_child(pid_t parent, int fd, const struct forked_job_ops *ops, void *ud)
 {
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) {

@@ -29,8 +29,8 @@ struct forked_job_ops
 
 /* Forks a child that runs ops->work() and whose output must be shorter than `max_bytes`. The job frees itself
  * after ops->done(). Returns 0, or -errno if no child was started. */
-NODISCARD int forked_job_start(struct forked_job **ret, uv_loop_t *loop, size_t max_bytes,
-                               const struct forked_job_ops *ops, void *ud);
+[[nodiscard]] int forked_job_start(struct forked_job **ret, uv_loop_t *loop, size_t max_bytes,
+                                   const struct forked_job_ops *ops, void *ud);
 
 /* Kills the child and frees the job, without calling ops->done(). `job` may be NULL. */
 void forked_job_abandon(struct forked_job *job);

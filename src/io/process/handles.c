@@ -20,7 +20,7 @@ void handles_add(void *self, void *handle)
 {
     struct handles *handles = self;
 
-    if (handles->n_uv_handles == LENGTH(handles->uv_handles)) {
+    if (handles->n_uv_handles == countof(handles->uv_handles)) {
         abort();
     }
     handles->uv_handles[handles->n_uv_handles] = handle;

@@ -48,11 +48,11 @@ void handles_add_timer(void *self, uv_timer_t *timer);
  * Makes the object the owner of the descriptor `fd`. Returns 0. If `fd` is itself a -errno from a failed
  * call, returns that.
  */
-NODISCARD int handles_adopt_fd(void *self, int fd);
+[[nodiscard]] int handles_adopt_fd(void *self, int fd);
 
 /* Registers a poll handle that calls on_readable() for `fd`. The object owns the descriptor even after a
  * failure. Returns 0 or -errno. `fd` may itself be a -errno, which is then returned. */
-NODISCARD int handles_add_poll(void *self, uv_poll_t *poll, int fd, uv_poll_cb on_readable);
+[[nodiscard]] int handles_add_poll(void *self, uv_poll_t *poll, int fd, uv_poll_cb on_readable);
 
 /* A poll handle for a socket that stays usable after an error, such as the overrun of a netlink socket. libuv
  * stops an ordinary poll handle at the first error. */
@@ -67,11 +67,12 @@ struct lasting_poll
 int handles_start_lasting_poll(struct lasting_poll *poll, uv_poll_cb on_readable);
 
 /* Registers and starts a lasting poll, as handles_add_poll() does for an ordinary one. */
-NODISCARD int handles_add_lasting_poll(void *self, struct lasting_poll *poll, int fd, uv_poll_cb on_readable);
+[[nodiscard]] int handles_add_lasting_poll(void *self, struct lasting_poll *poll, int fd,
+                                           uv_poll_cb on_readable);
 
 /* Registers a pipe handle for the descriptor `fd`, which the caller no longer owns, even after a failure.
  * Returns 0 or -errno. */
-NODISCARD int handles_add_pipe(void *self, uv_pipe_t *pipe, int fd);
+[[nodiscard]] int handles_add_pipe(void *self, uv_pipe_t *pipe, int fd);
 
 /* Takes a reference, which keeps the object's memory valid after handles_close(). */
 void handles_add_ref(void *self);

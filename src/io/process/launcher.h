@@ -63,7 +63,7 @@ struct launcher;
 
 /* Forks the launcher process. The daemon calls this function before it reads any secret, so that the
  * launcher's memory contains none. Returns 0 or -errno. */
-NODISCARD int launcher_open(struct launcher **ret, uv_loop_t *loop);
+[[nodiscard]] int launcher_open(struct launcher **ret, uv_loop_t *loop);
 
 /* Ends the launcher process and kills its programs, without further reports. It waits up to a second for
  * that. The event loop frees the memory later. `launcher` may be NULL. */
@@ -78,9 +78,9 @@ void launcher_end_before_abort(void);
  *
  * Returns 0 and the program's id, -E2BIG if the environment is too large, -EAGAIN if too many programs are
  * running or the launcher's socket is full, or another -errno. */
-NODISCARD int launcher_start_program(struct launcher *launcher, const struct launcher_program *program,
-                                     int stdin_fd, int output_fd, launcher_report_cb *on_report, void *ud,
-                                     uint32_t *ret_id);
+[[nodiscard]] int launcher_start_program(struct launcher *launcher, const struct launcher_program *program,
+                                         int stdin_fd, int output_fd, launcher_report_cb *on_report, void *ud,
+                                         uint32_t *ret_id);
 
 /* Kills a program and its process group. The program's end is reported as usual. The id 0 is ignored. */
 void launcher_kill_program(struct launcher *launcher, uint32_t id);

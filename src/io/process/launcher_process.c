@@ -80,7 +80,7 @@ static bool redirect_standard_descriptors(const struct launcher_descriptors *des
     return dup2(descriptors->output_fd, STDERR_FILENO) >= 0;
 }
 
-static _Noreturn void report_start_failure_and_exit(uint32_t id, const char *message)
+[[noreturn]] static void report_start_failure_and_exit(uint32_t id, const char *message)
 {
     struct launcher_report report = {.id = id, .end = LAUNCHER_REFUSED};
 
@@ -136,8 +136,8 @@ static void make_settings_variable(const struct launcher_request *request, char 
     }
 }
 
-static _Noreturn void exec_requested_program(struct launcher_request *request, size_t size,
-                                             const struct launcher_descriptors *descriptors)
+[[noreturn]] static void exec_requested_program(struct launcher_request *request, size_t size,
+                                                const struct launcher_descriptors *descriptors)
 {
     char helper_path[PATH_MAX];
     char *path = request->is_helper ? helper_path : request->strings;
@@ -388,7 +388,7 @@ void launcher_serve_requests(int socket, const struct rlimit *open_files_limit)
     struct pollfd fds[] = {{.fd = DAEMON_SOCKET_FD, .events = POLLIN}, {.fd = signal_fd, .events = POLLIN}};
     bool is_connected = true;
     while (is_connected) {
-        (void)poll(fds, LENGTH(fds), -1);
+        (void)poll(fds, countof(fds), -1);
         drain_signalfd(signal_fd);
         reap_exited_children();
         if (fds[0].revents != 0) {

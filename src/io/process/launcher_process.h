@@ -34,11 +34,11 @@ struct launcher_descriptors
     int stdin_fd;
     int output_fd;
 };
-_Static_assert(sizeof(struct launcher_descriptors) == CMSG_LEN(2 * sizeof(int)),
-               "the struct has the layout of cmsg(3)");
+static_assert(sizeof(struct launcher_descriptors) == CMSG_LEN(2 * sizeof(int)),
+              "the struct has the layout of cmsg(3)");
 
 /* Runs the launcher process: serves the requests on `socket`, and exits when the daemon closes its end.
  * `open_files_limit` becomes the RLIMIT_NOFILE of the programs. */
-_Noreturn void launcher_serve_requests(int socket, const struct rlimit *open_files_limit);
+[[noreturn]] void launcher_serve_requests(int socket, const struct rlimit *open_files_limit);
 
 #endif

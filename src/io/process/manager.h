@@ -1,7 +1,6 @@
 #ifndef VIPD_IO_PROCESS_MANAGER_H
 #define VIPD_IO_PROCESS_MANAGER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* What the service manager is told (sd_notify(3)); each does nothing where no service manager asked ($NOTIFY_SOCKET),

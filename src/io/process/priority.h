@@ -1,8 +1,6 @@
 #ifndef VIPD_IO_PRIORITY_H
 #define VIPD_IO_PRIORITY_H
 
-#include <stdbool.h>
-
 /* The scheduler's regard for this process. A node that is kept from its heartbeats for longer than `suspect` is taken for
  * dead: on a host whose processors are all busy, it has to come before those who only compute. A nice value alone does not do:
  * it counts among the processes of one session or control group, not against those of others (sched(7), autogroups).

@@ -16,7 +16,7 @@
  * sets no_new_privs and forbids core dumps. As root its groups become `group` alone ((gid_t)-1: none), which lets it give
  * files to that group without CAP_CHOWN. Before the first thread: capabilities are a thread's. PRIVILEGE_MISSING: one that
  * is needed is not there, *ret_missing names it (static memory), nothing was changed. -errno. */
-NODISCARD int privilege_drop(unsigned required, unsigned useful, gid_t group, const char **ret_missing);
+[[nodiscard]] int privilege_drop(unsigned required, unsigned useful, gid_t group, const char **ret_missing);
 
 /* Returns whether the calling thread has the capabilities of PRIVILEGE_NETWORK. */
 bool privilege_has_network_capabilities(void);
@@ -28,6 +28,6 @@ bool privilege_has_bpf_capability(void);
 bool privilege_is_in_user_namespace(void);
 
 /* For a process that needs none of them: gives up all capabilities for good. -errno. */
-NODISCARD int privilege_leave(void);
+[[nodiscard]] int privilege_leave(void);
 
 #endif

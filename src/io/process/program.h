@@ -13,7 +13,7 @@
  *
  * Returns 0, or -errno with a message of at most `size` bytes in `ret_why`. The function may block on a slow
  * file system. */
-NODISCARD int program_verify_trusted(const char *path, char *ret_why, size_t size);
+[[nodiscard]] int program_verify_trusted(const char *path, char *ret_why, size_t size);
 
 /* Writes the path of the helper program `name` to `ret_path`. The program is in the directory of the daemon's
  * executable, as after a build, or in ../libexec/vipd. The function may block on a slow file system. */
@@ -28,6 +28,6 @@ bool program_is_missing(const char *path);
 
 /* Verifies the settings file of an included program like program_verify_trusted(), because a shell script
  * executes its settings. */
-NODISCARD int program_verify_settings(const char *path, char *ret_why, size_t size);
+[[nodiscard]] int program_verify_settings(const char *path, char *ret_why, size_t size);
 
 #endif

@@ -18,7 +18,7 @@
  * the same. Locking more than RLIMIT_MEMLOCK needs CAP_IPC_LOCK, so call this function before privileges are
  * dropped.
  */
-NODISCARD int resident_lock_program(void);
+[[nodiscard]] int resident_lock_program(void);
 
 /* Returns whole pages to the kernel, also if they are locked. They read as zeros afterwards. */
 void resident_discard_pages(void *pages, size_t size);

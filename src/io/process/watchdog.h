@@ -17,7 +17,7 @@ struct watchdog;
  * Starts the thread, which has the caller's priority. Stores NULL in `ret` if systemd expects no
  * notifications. Returns 0 or -errno.
  */
-NODISCARD int watchdog_start(struct watchdog **ret);
+[[nodiscard]] int watchdog_start(struct watchdog **ret);
 
 /* Ends the thread, and frees the watchdog, which may be NULL. */
 void watchdog_stop(struct watchdog *watchdog);

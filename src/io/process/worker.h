@@ -24,7 +24,7 @@ struct job
 };
 
 /* Its thread has the priority of the calling one. Without a job it does not keep the loop alive. -ENOMEM, -errno. */
-NODISCARD int worker_start(struct worker **ret, uv_loop_t *loop);
+[[nodiscard]] int worker_start(struct worker **ret, uv_loop_t *loop);
 /* Waits for the job under way, whose done() is not called any more, and forgets the others; the memory is freed by the loop. NULL is fine. */
 void worker_stop(struct worker *worker);
 

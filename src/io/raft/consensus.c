@@ -6,10 +6,10 @@
 
 #include "io/raft/consensus_private.h"
 
-_Static_assert(CONSENSUS_ENTRY_MAX == RAFT_MESSAGE_ENTRY_MAX, "an entry fits into a message");
-_Static_assert(CONSENSUS_SNAPSHOT_MAX <= RAFT_MESSAGE_SNAPSHOT_MAX, "a snapshot fits into a message");
-_Static_assert(CONSENSUS_SERVERS_MAX == RAFT_MESSAGE_SERVERS_MAX, "a configuration fits into a message");
-_Static_assert(CONSENSUS_ADDRESS_MAX == RAFT_MESSAGE_ADDRESS_MAX, "an address fits into a message");
+static_assert(CONSENSUS_ENTRY_MAX == RAFT_MESSAGE_ENTRY_MAX, "an entry fits into a message");
+static_assert(CONSENSUS_SNAPSHOT_MAX <= RAFT_MESSAGE_SNAPSHOT_MAX, "a snapshot fits into a message");
+static_assert(CONSENSUS_SERVERS_MAX == RAFT_MESSAGE_SERVERS_MAX, "a configuration fits into a message");
+static_assert(CONSENSUS_ADDRESS_MAX == RAFT_MESSAGE_ADDRESS_MAX, "an address fits into a message");
 
 /* ------------------------------------------------------------------ beginning and end */
 

@@ -182,31 +182,31 @@ struct consensus;
 /* The data of the entry at index 1, which founds a cluster: all founders must come to the same bytes, so the order of
  * `servers` does not matter. 1..CONSENSUS_SERVERS_MAX servers, at least one voter. *ret_data is from malloc().
  * -EINVAL, -ENOMEM. */
-NODISCARD int consensus_founding(const struct consensus_server *servers, unsigned n, void **ret_data, size_t *ret_len);
+[[nodiscard]] int consensus_founding(const struct consensus_server *servers, unsigned n, void **ret_data, size_t *ret_len);
 
 /* The servers that an encoded configuration names (of an entry CONSENSUS_CHANGE, of a snapshot); at most `max` are written,
  * with "" for their addresses. -EBADMSG, -ENOMEM. */
-NODISCARD int consensus_servers_in(const void *data, size_t len, struct consensus_server *ret, unsigned max, unsigned *ret_n);
+[[nodiscard]] int consensus_servers_in(const void *data, size_t len, struct consensus_server *ret, unsigned max, unsigned *ret_n);
 
 /* `ops` must outlive the consensus; all but `known`, `confirmed` and `sound_...` are set. -EINVAL (options), -ENOMEM. */
-NODISCARD int consensus_new(const struct consensus_options *options, const struct consensus_ops *ops, void *ud,
+[[nodiscard]] int consensus_new(const struct consensus_options *options, const struct consensus_ops *ops, void *ud,
                             struct consensus **ret);
 
 /* Begin from what the disk has; calls restore for a snapshot, disk, and role. `state` is not needed afterwards.
  * -EBADMSG (the state makes no sense), -ENOMEM. */
 /* After -ESTALE, the owner must yield to the epoch of the stored term, as after ops->superseded. */
-NODISCARD int consensus_start(struct consensus *c, const struct consensus_state *state, uint64_t now_ms);
+[[nodiscard]] int consensus_start(struct consensus *c, const struct consensus_state *state, uint64_t now_ms);
 
 /* NULL is fine. Jobs that are not completed are freed: stop whoever carries them out before. */
 void consensus_free(struct consensus *c);
 
 /* Do what is due; any time. consensus_timeout_ms() says when at the latest. */
-NODISCARD int consensus_tick(struct consensus *c, uint64_t now_ms);
+[[nodiscard]] int consensus_tick(struct consensus *c, uint64_t now_ms);
 uint64_t consensus_timeout_ms(const struct consensus *c);
 
 /* A frame came from server `from`, whose identity the connection has proved. 0 also when it is ignored; -EBADMSG,
  * -EMSGSIZE, -EPROTONOSUPPORT: the frame is no good, the connection should end. */
-NODISCARD int consensus_receive(struct consensus *c, uint64_t from, const void *frame, size_t len, uint64_t now_ms);
+[[nodiscard]] int consensus_receive(struct consensus *c, uint64_t from, const void *frame, size_t len, uint64_t now_ms);
 
 /* Server `id` lives, and takes `leader` for the leader: what the owner has heard otherwise. It spares heartbeats, and the answers to them. */
 void consensus_heard(struct consensus *c, uint64_t id, uint64_t leader, uint64_t now_ms);
@@ -215,14 +215,14 @@ void consensus_heard(struct consensus *c, uint64_t id, uint64_t leader, uint64_t
 void consensus_disconnected(struct consensus *c, uint64_t id);
 /* There is one. A leader says at once what is committed: a server that has just been started applies nothing before it hears that. A server that
  * has just been started itself asks for votes as soon as it reaches a majority. */
-NODISCARD int consensus_connected(struct consensus *c, uint64_t id, uint64_t now_ms);
+[[nodiscard]] int consensus_connected(struct consensus *c, uint64_t id, uint64_t now_ms);
 
 /* The oldest job was carried out (status 0) or failed (below 0: fatal). Frees the job. */
-NODISCARD int consensus_persisted(struct consensus *c, struct consensus_job *job, int status, uint64_t now_ms);
+[[nodiscard]] int consensus_persisted(struct consensus *c, struct consensus_job *job, int status, uint64_t now_ms);
 
 /* Append a command; copies it. *ret_index is the index it got, which is another entry's in the end if the leadership is
  * lost before. CONSENSUS_NOT_LEADER, CONSENSUS_BUSY, -EMSGSIZE, -ENOMEM. */
-NODISCARD int consensus_submit(struct consensus *c, const void *data, size_t len, uint64_t now_ms, uint64_t *ret_index);
+[[nodiscard]] int consensus_submit(struct consensus *c, const void *data, size_t len, uint64_t now_ms, uint64_t *ret_index);
 
 /* During `apply`: a leader tells the others now what is committed. Otherwise they hear of it when all that is committed has been applied here. */
 void consensus_tell(struct consensus *c);
@@ -230,31 +230,31 @@ void consensus_tell(struct consensus *c);
 /* Raft's read index: what this node has applied at *ret_index is no older than what anybody was told before this call, once
  * *ret_round is confirmed: that takes one round trip to a majority of the voters, and nothing is written. When the leadership is lost
  * before (`role`), it never is. CONSENSUS_NOT_LEADER; CONSENSUS_BUSY: its own first entry is not applied yet. */
-NODISCARD int consensus_read(struct consensus *c, uint64_t now_ms, uint64_t *ret_round, uint64_t *ret_index);
+[[nodiscard]] int consensus_read(struct consensus *c, uint64_t now_ms, uint64_t *ret_round, uint64_t *ret_index);
 
 /* Change the servers by one: added, removed, or given another role. A new server is a standby first and a voter
  * once it has caught up. As consensus_submit(), and CONSENSUS_NO_SUCH_SERVER, CONSENSUS_BEHIND. */
-NODISCARD int consensus_configure(struct consensus *c, const struct consensus_server *servers, unsigned n,
+[[nodiscard]] int consensus_configure(struct consensus *c, const struct consensus_server *servers, unsigned n,
                                   uint64_t now_ms, uint64_t *ret_index);
 
 /* Other times than those of the options, from now on. -EINVAL. */
-NODISCARD int consensus_set_times(struct consensus *c, uint32_t election_ms, uint32_t heartbeat_ms);
+[[nodiscard]] int consensus_set_times(struct consensus *c, uint32_t election_ms, uint32_t heartbeat_ms);
 
 /* Hand the leadership to another voter; 0 = to whoever is most up to date. It is over when `role` says so; given up after
  * election_ms. CONSENSUS_NOT_LEADER, CONSENSUS_NO_SUCH_SERVER. */
-NODISCARD int consensus_transfer(struct consensus *c, uint64_t to, uint64_t now_ms);
+[[nodiscard]] int consensus_transfer(struct consensus *c, uint64_t to, uint64_t now_ms);
 
 /* Stand for election now, as if the known leader had asked for it: no pre-vote, and voters that still believe in
  * that leader answer, too. Safe at any time; wise when a majority hears nothing of the leader. CONSENSUS_NO_LEADER,
  * CONSENSUS_BEHIND. */
-NODISCARD int consensus_elect(struct consensus *c, uint64_t now_ms);
+[[nodiscard]] int consensus_elect(struct consensus *c, uint64_t now_ms);
 
 /* Makes this server the only voter, and then the leader, without the other voter's consent. The caller must know that the other
  * voter does not do the same. Returns 0, CONSENSUS_NO_SUCH_SERVER unless this is one of two voters, CONSENSUS_BUSY or -errno. */
-NODISCARD int consensus_take_over(struct consensus *c, uint64_t now_ms);
+[[nodiscard]] int consensus_take_over(struct consensus *c, uint64_t now_ms);
 /* Does the same for any member of any configuration, in the new `epoch` (table/epoch.h). `command` is appended in the same write.
  * Returns 0, CONSENSUS_NO_SUCH_SERVER unless the configuration has this server and another, CONSENSUS_BUSY or -errno. */
-NODISCARD int consensus_begin_epoch(struct consensus *c, uint32_t epoch, void *command, size_t len, uint64_t now_ms);
+[[nodiscard]] int consensus_begin_epoch(struct consensus *c, uint32_t epoch, void *command, size_t len, uint64_t now_ms);
 /* Returns whether this server's term is of an epoch that its log has not reached yet. It then stands for no election. */
 bool consensus_is_between_epochs(const struct consensus *c);
 /* Returns the id of the other voter, or 0 unless the newest configuration has this server and exactly one other as voters. */

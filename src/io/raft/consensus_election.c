@@ -89,7 +89,7 @@ bool consensus_election_intercept(struct consensus *c, uint64_t from, const stru
     if (result->pre_vote || result->term != election->request.term) {
         return false;
     }
-    if (!voter_has_replied(election, from) && election->n_replies < LENGTH(election->replies)) {
+    if (!voter_has_replied(election, from) && election->n_replies < countof(election->replies)) {
         election->replies[election->n_replies] =
             (struct consensus_vote_reply){.from = from, .result = *result};
         election->n_replies++;

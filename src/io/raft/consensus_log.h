@@ -11,7 +11,7 @@ struct consensus_blob
 {
     unsigned refs;
     size_t len;
-    _Alignas(8) uint8_t data[];
+    alignas(8) uint8_t data[];
 };
 
 struct consensus_slot
@@ -39,7 +39,7 @@ void consensus_log_init(struct consensus_log *log, uint64_t first);
 void consensus_log_close(struct consensus_log *log);
 
 /* Copies the data. -ENOMEM. */
-NODISCARD int consensus_log_append(struct consensus_log *log, uint64_t term, enum consensus_entry_type type,
+[[nodiscard]] int consensus_log_append(struct consensus_log *log, uint64_t term, enum consensus_entry_type type,
                                    const void *data, size_t len, uint64_t job);
 void consensus_log_truncate(struct consensus_log *log, uint64_t from); /* drops from, from + 1, ... */
 void consensus_log_compact(struct consensus_log *log, uint64_t below); /* drops ..., below - 1 */

@@ -4,7 +4,6 @@
 /* What the files of the consensus share. See consensus_step.c for how an event goes through. */
 
 #include <raft.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -155,8 +154,8 @@ struct consensus
 };
 
 /* consensus_servers.c */
-NODISCARD int consensus_decode(const void *data, size_t len, struct raft_configuration *ret);
-NODISCARD int consensus_configuration_set(struct consensus *c, uint64_t index, const void *data, size_t len);
+[[nodiscard]] int consensus_decode(const void *data, size_t len, struct raft_configuration *ret);
+[[nodiscard]] int consensus_configuration_set(struct consensus *c, uint64_t index, const void *data, size_t len);
 void consensus_configuration_mend(struct consensus *c);
 /* As consensus_servers(). */
 unsigned consensus_servers_of(const struct raft_configuration *configuration, struct consensus_server *ret, unsigned max);
@@ -183,7 +182,7 @@ void consensus_letters_free(struct consensus *c);
 
 /* consensus_step.c */
 /* Takes over the time; false: dead. */
-NODISCARD bool consensus_begin(struct consensus *c, uint64_t now_ms);
+[[nodiscard]] bool consensus_begin(struct consensus *c, uint64_t now_ms);
 void consensus_die(struct consensus *c, int error, const char *what);
 uint64_t consensus_term_of(const struct consensus *c, uint64_t index); /* 0: unknown */
 void consensus_first_begin(struct consensus *c); /* the library has started */
@@ -194,11 +193,11 @@ uint64_t consensus_first_due_ms(const struct consensus *c); /* UINT64_MAX: not p
 void consensus_first_ask(struct consensus *c);
 /* Steps the library and takes over its updates, without any callback but `fatal`. 0, or the library's error: nothing
  * happened then. */
-NODISCARD int consensus_step(struct consensus *c, struct raft_event *event);
+[[nodiscard]] int consensus_step(struct consensus *c, struct raft_event *event);
 /* The same where no error is expected: one is fatal. 0 or -EIO. */
-NODISCARD int consensus_step_or_die(struct consensus *c, struct raft_event *event, const char *what);
+[[nodiscard]] int consensus_step_or_die(struct consensus *c, struct raft_event *event, const char *what);
 /* Appends an entry; 0 or the library's error. */
-NODISCARD int consensus_append(struct consensus *c, enum raft_entry_type type, const void *data, size_t len);
+[[nodiscard]] int consensus_append(struct consensus *c, enum raft_entry_type type, const void *data, size_t len);
 
 /* consensus_election.c */
 /* Returns whether the election timer is stopped because the term or the vote is being written. */
@@ -226,7 +225,7 @@ bool consensus_takeover_elect(struct consensus *c);
 /* consensus_snapshot.c */
 struct consensus_work *consensus_work_new(struct consensus *c); /* queued; NULL: dead, no memory */
 void consensus_work_free(struct consensus_work *work);
-NODISCARD int consensus_image_new(const struct consensus_snapshot *snapshot, void *data, struct consensus_image **ret);
+[[nodiscard]] int consensus_image_new(const struct consensus_snapshot *snapshot, void *data, struct consensus_image **ret);
 void consensus_image_free(struct consensus_image *image);
 void consensus_install(struct consensus *c, struct consensus_work *work, struct raft_update *update);
 void consensus_installed(struct consensus *c, struct consensus_work *work);
@@ -242,7 +241,7 @@ bool consensus_tell_read(struct consensus *c);    /* the callback, if it is due 
 
 /* consensus_pump.c */
 /* Makes the callbacks that are due. Every public function ends with it. 0, or -EIO when dead. */
-NODISCARD int consensus_pump(struct consensus *c);
+[[nodiscard]] int consensus_pump(struct consensus *c);
 
 /* consensus_believe.c */
 bool consensus_is_stranger(const struct consensus *c, uint64_t from);
@@ -254,10 +253,10 @@ uint64_t consensus_leader_term(const struct raft_message *message); /* 0: only o
 
 /* consensus_receive.c */
 /* Gives a message to the library, with memory that it may own. 0 or -errno. */
-NODISCARD int consensus_step_message(struct consensus *c, struct raft_message *message,
+[[nodiscard]] int consensus_step_message(struct consensus *c, struct raft_message *message,
                                      const struct raft_buffer *configuration);
 /* Before the library looks at the time: it hears the last answers again of those who are well. */
-NODISCARD int consensus_answer_again(struct consensus *c);
+[[nodiscard]] int consensus_answer_again(struct consensus *c);
 /* Forgets a leader that has been silent for too long, where the library would not. */
 void consensus_forget_leader(struct consensus *c);
 

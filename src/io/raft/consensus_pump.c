@@ -262,7 +262,7 @@ int consensus_pump(struct consensus *c)
     }
     c->pumping = true;
     /* After each duty that had something to do, begin again: what comes first may have got something new. */
-    for (size_t i = 0; i < LENGTH(duties) && !c->dead;) {
+    for (size_t i = 0; i < countof(duties) && !c->dead;) {
         if (duties[i](c)) {
             i = 0;
         } else {

@@ -125,10 +125,10 @@ uint64_t consensus_term_of(const struct consensus *c, uint64_t index)
  * libraft's own I/O layer compares terms instead, and so mistakes an older job for a newer one when an entry
  * was truncated and appended again. */
 
-_Static_assert((int)RAFT_COMMAND == (int)CONSENSUS_COMMAND && (int)RAFT_BARRIER == (int)CONSENSUS_BARRIER &&
-                   (int)RAFT_CHANGE == (int)CONSENSUS_CHANGE,
-               "entry types are the library's");
-_Static_assert(RAFT_VERSION_NUMBER == 2201, "memory ownership and the guards were read at this version");
+static_assert((int)RAFT_COMMAND == (int)CONSENSUS_COMMAND && (int)RAFT_BARRIER == (int)CONSENSUS_BARRIER &&
+                  (int)RAFT_CHANGE == (int)CONSENSUS_CHANGE,
+              "entry types are the library's");
+static_assert(RAFT_VERSION_NUMBER == 2201, "memory ownership and the guards were read at this version");
 
 static int add_entries_to_disk_job(struct consensus *c, struct consensus_work *work, uint64_t first,
                                    unsigned n)

@@ -48,8 +48,8 @@ struct event replica_make_disk_event(const struct replica *replica);
  * Passes the cluster's heartbeat interval and election timeout from the table to Raft. Returns 1 if the
  * cluster's timing has changed, 0 if not, or -EINVAL.
  */
-NODISCARD int replica_apply_cluster_timing(struct replica *replica, const struct table *table,
-                                           struct consensus *consensus);
+[[nodiscard]] int replica_apply_cluster_timing(struct replica *replica, const struct table *table,
+                                               struct consensus *consensus);
 
 /* Returns the EV_ROLE event for the arguments of consensus_ops.role. */
 struct event replica_make_role_event(bool leader, uint64_t term, uint64_t leader_id);
@@ -75,30 +75,30 @@ struct pair_terms replica_find_latest_takeover_terms(const struct consensus *con
 /* Makes this node the only voter of its pair, if the takeover terms at the end of its Raft log still have the
  * given `number` (rule P3). Returns CONSENSUS_BEHIND if their number differs, and otherwise the result of
  * consensus_take_over(). */
-NODISCARD int replica_take_over(struct consensus *consensus, const struct table *table, uint64_t number,
-                                uint64_t now_ms);
+[[nodiscard]] int replica_take_over(struct consensus *consensus, const struct table *table, uint64_t number,
+                                    uint64_t now_ms);
 
 /* Makes this node the only voter in the new `epoch`, because an administrator has declared that the members
  * in `off` are switched off. These are slots of `table`. Returns the result of consensus_begin_epoch(). */
-NODISCARD int replica_begin_epoch(struct consensus *consensus, const struct table *table, uint32_t epoch,
-                                  uint64_t off, int64_t wall_ms, uint64_t now_ms);
+[[nodiscard]] int replica_begin_epoch(struct consensus *consensus, const struct table *table, uint32_t epoch,
+                                      uint64_t off, int64_t wall_ms, uint64_t now_ms);
 
 /* Fills the empty table `ret` from the snapshot and all entries that were loaded from disk. `scratch` has
  * COMMAND_SCRATCH_BYTES. Returns 0 or a negative errno. */
-NODISCARD int replica_replay_state(const struct consensus_state *state, void *scratch, struct table *ret);
+[[nodiscard]] int replica_replay_state(const struct consensus_state *state, void *scratch, struct table *ret);
 
 /* Fills the empty table `ret` with the state at the end of the log, including entries that may never be
  * committed. `table` is the live table. Returns 0 or a negative errno. */
-NODISCARD int replica_replay_log(const struct consensus *consensus, const struct table *table, void *scratch,
-                                 struct table *ret);
+[[nodiscard]] int replica_replay_log(const struct consensus *consensus, const struct table *table,
+                                     void *scratch, struct table *ret);
 
 /* Decodes a snapshot into an empty table, for consensus_ops.restore. Returns the result of snapshot_decode(),
  * or -EBADMSG if the snapshot has another index. */
-NODISCARD int replica_restore_snapshot(uint64_t index, const void *data, size_t len, struct table *ret);
+[[nodiscard]] int replica_restore_snapshot(uint64_t index, const void *data, size_t len, struct table *ret);
 
 /* Encodes the table, for consensus_ops.snapshot. Returns 0, -ENOMEM or an error of snapshot_encode(). The
  * caller frees *ret_data. */
-NODISCARD int replica_encode_snapshot(const struct table *table, void **ret_data, size_t *ret_len);
+[[nodiscard]] int replica_encode_snapshot(const struct table *table, void **ret_data, size_t *ret_len);
 
 #define REPLICA_CUT_IMPOSSIBLE 0 /* The node cannot undo the takeover, and must join again. */
 #define REPLICA_CUT_ALL 1        /* The node deletes its whole log, and its snapshot. */

@@ -89,7 +89,7 @@ static int close_to_others(const char *path, char text[STORE_TEXT_SIZE])
     static const char *const files[] = {"", "/" DATA_FILE_DATABASE, "/" DATA_FILE_WAL, "/" DATA_FILE_WAL_INDEX, "/" DATA_FILE_LOCK};
     char file[PATH_MAX];
 
-    for (size_t i = 0; i < LENGTH(files); i++) {
+    for (size_t i = 0; i < countof(files); i++) {
         struct stat stat;
 
         TEXT_PRINT(file, "%s%s", path, files[i]);

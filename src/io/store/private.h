@@ -87,35 +87,35 @@ struct store
 
 /* sql.c */
 /* A write holds the mutex from BEGIN to COMMIT. */
-NODISCARD int store_begin(struct store *store);
+[[nodiscard]] int store_begin(struct store *store);
 /* Commits when r is 0, else rolls back. */
-NODISCARD int store_end(struct store *store, int r);
+[[nodiscard]] int store_end(struct store *store, int r);
 /* Says what is wrong and how the node comes back. Does not touch errno. */
 PRINTF(3, 4) int store_damaged(const struct store *store, char text[STORE_TEXT_SIZE], const char *format, ...);
 /* A damaged database shows itself in whatever reads it. */
 int store_refuse(struct store *store, int r, char text[STORE_TEXT_SIZE]);
 
 /* log.c */
-NODISCARD int store_write_state(struct store *store, const struct state *state);
-NODISCARD int store_load_state(struct store *store, char text[STORE_TEXT_SIZE]);
+[[nodiscard]] int store_write_state(struct store *store, const struct state *state);
+[[nodiscard]] int store_load_state(struct store *store, char text[STORE_TEXT_SIZE]);
 
 /* values.c */
 /* As store_set(), within a transaction. */
-NODISCARD int store_write_value(struct store *store, const char *key, const void *value, size_t len);
+[[nodiscard]] int store_write_value(struct store *store, const char *key, const void *value, size_t len);
 /* Returns the checksum that is stored with a value. */
 uint32_t store_value_crc(const char *key, const void *value, size_t len);
 
 /* deferred.c */
 /* Loads all values, and defers writes from now on. store_set() calls `wake` when it has queued one. Returns 0 or -errno. */
-NODISCARD int store_defer_begin(struct store *store, void (*wake)(void *ud), void *ud);
+[[nodiscard]] int store_defer_begin(struct store *store, void (*wake)(void *ud), void *ud);
 /* Makes store_set() synchronous again, and drops what is still queued. No thread may be writing. */
 void store_defer_end(struct store *store);
 /* These two implement store_get() and store_set() while values are deferred. Only the loop may call them. */
-NODISCARD int store_defer_get(struct store *store, const char *key, void *ret_value, size_t size, size_t *ret_len);
-NODISCARD int store_defer_set(struct store *store, const char *key, const void *data, size_t len);
+[[nodiscard]] int store_defer_get(struct store *store, const char *key, void *ret_value, size_t size, size_t *ret_len);
+[[nodiscard]] int store_defer_set(struct store *store, const char *key, const void *data, size_t len);
 /* Writes the queued values within a transaction. Returns 0 or -errno. After the commit, the caller stores
  * *ret_n_written in deferred.n_written. */
-NODISCARD int store_defer_write(struct store *store, uint64_t *ret_n_written);
+[[nodiscard]] int store_defer_write(struct store *store, uint64_t *ret_n_written);
 /* Returns whether some value is not on disk yet. Any thread may call it. */
 bool store_has_deferred(const struct store *store);
 /* Returns whether the key's value is not on disk yet. Only the loop may call it. */

@@ -127,7 +127,7 @@ int sql_query(struct sql *sql, const char *text, int64_t *ret, char *ret_text, s
 }
 
 /* A person's sqlite3 that reads an old state can keep it from being done in full; then the log grows meanwhile. */
-static NODISCARD int sql_checkpoint(struct sql *sql)
+[[nodiscard]] static int sql_checkpoint(struct sql *sql)
 {
     int rc = sqlite3_wal_checkpoint_v2(sql->db, NULL, SQLITE_CHECKPOINT_PASSIVE, NULL, NULL);
 

@@ -6,7 +6,6 @@
  * does no I/O.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/histogram.h"

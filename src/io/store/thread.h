@@ -17,7 +17,7 @@ struct store_thread;
 typedef void (*store_thread_done)(void *ud, struct consensus_job *job, int status);
 
 /* `store` and `loop` outlive the thread. Keeps the loop alive while it has something to do. */
-NODISCARD int store_thread_start(struct uv_loop_s *loop, struct store *store, store_thread_done done, void *ud,
+[[nodiscard]] int store_thread_start(struct uv_loop_s *loop, struct store *store, store_thread_done done, void *ud,
                                  struct store_thread **ret);
 
 /* Queues a job; it must stay unchanged until it is done. Uses job->owner. */
@@ -38,7 +38,7 @@ uint64_t store_thread_idle_work_since_ms(const struct store_thread *thread);
 
 /* Waits until the thread has written the deferred values. Returns 0 or -errno. It blocks the loop, so it is only
  * for a node that has no jobs yet. */
-NODISCARD int store_thread_flush(struct store_thread *thread);
+[[nodiscard]] int store_thread_flush(struct store_thread *thread);
 
 /* Ends it: waits for the write under way, and writes the deferred values. Jobs that are still queued are not written and
  * not reported. NULL is fine. */

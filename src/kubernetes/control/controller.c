@@ -420,7 +420,7 @@ static void end_term(struct controller *controller)
     malloc_trim(0);
 }
 
-static _Noreturn void *run_controller(void *ud)
+[[noreturn]] static void *run_controller(void *ud)
 {
     struct controller *controller = ud;
 

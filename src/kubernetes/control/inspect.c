@@ -367,7 +367,7 @@ static bool inspect_checks(struct cluster *cluster)
     cluster->proxy_check = PROXY_CHECK_ABSENT;
     cluster->n_checks = 0;
     FOR_VALUES(row, get_rows(reply)) {
-        if (cluster->n_checks < LENGTH(cluster->checks)) {
+        if (cluster->n_checks < countof(cluster->checks)) {
             cluster->checks[cluster->n_checks++] = read_check(cluster, row);
         }
         if (streq(daemon_get_text(row, "name"), PROXY_CHECK_NAME)) {

@@ -3,8 +3,6 @@
 
 /* Finds out whether this node has kube-proxy. The daemon runs its check only while a VIP requires it. */
 
-#include <stdbool.h>
-
 /* Returns whether kube-proxy's health port accepts a connection on this node. */
 bool proxy_port_is_open(void);
 

@@ -13,14 +13,14 @@ static const char *const ROLE_WORDS[] = {
     [ROLE_WAITING] = "waiting", [ROLE_PREPARING] = "preparing",   [ROLE_RUNNING] = "running",
     [ROLE_RETIRED] = "retired", [ROLE_CONTROLLER] = "controller",
 };
-_Static_assert(LENGTH(ROLE_WORDS) == ROLE_CONTROLLER + 1, "each role has a word");
+static_assert(countof(ROLE_WORDS) == ROLE_CONTROLLER + 1, "each role has a word");
 
 enum role files_read_role(void)
 {
     char word[16];
 
     files_read_line(ROLE_FILE, word, sizeof word);
-    for (size_t role = 0; role < LENGTH(ROLE_WORDS); role++) {
+    for (size_t role = 0; role < countof(ROLE_WORDS); role++) {
         if (streq(word, ROLE_WORDS[role])) {
             return (enum role)role;
         }

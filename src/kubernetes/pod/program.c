@@ -59,7 +59,7 @@ static bool act_as_service_manager(const struct service_manager *manager)
            setenv("WATCHDOG_USEC", FORMAT_TEMP("%" PRIu64, manager->watchdog_ms * 1000), 1) == 0;
 }
 
-static _Noreturn void execute_in_child(const char *const argv[], const struct service_manager *manager)
+[[noreturn]] static void execute_in_child(const char *const argv[], const struct service_manager *manager)
 {
     sigset_t none;
 

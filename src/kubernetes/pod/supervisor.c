@@ -113,7 +113,7 @@ static uint64_t await_event(const struct supervisor *supervisor)
     };
     uint64_t begun_ms = clock_now_ms();
 
-    (void)poll(fds, runs_daemon(supervisor) ? LENGTH(fds) : 1, TICK_MS); /* Every source is read anyway. */
+    (void)poll(fds, runs_daemon(supervisor) ? countof(fds) : 1, TICK_MS); /* Every source is read anyway. */
     uint64_t waited_ms = clock_now_ms() - begun_ms;
     return waited_ms > PAUSE_MIN_MS ? waited_ms : 0;
 }

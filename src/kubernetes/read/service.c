@@ -164,7 +164,7 @@ static char *find_unknown_annotation(const json_t *json)
             continue;
         }
         const char *word = name + strlen(PREFIX);
-        const char *nearest = near_name(word, KNOWN, LENGTH(KNOWN));
+        const char *nearest = near_name(word, KNOWN, countof(KNOWN));
         if (nearest == NULL || !streq(nearest, word)) {
             return must_format("The annotation %.100s is unknown, and has no effect%s", name,
                                near_hint(nearest, '"', suggestion));

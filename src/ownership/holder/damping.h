@@ -4,7 +4,6 @@
 /* One health check on one node, from results to a verdict: `fall` failures in a row make it fail, `rise` passes in a row
  * make it pass, and one that fails again and again has to pass for longer each time. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "table/role_rule.h"

@@ -10,7 +10,7 @@
 #include "ownership/leader/leader_private.h"
 #include "table/lookup.h"
 
-_Static_assert(REACH_LAST <= SILENCE_LAST, "the table can store every probe result");
+static_assert(REACH_LAST <= SILENCE_LAST, "the table can store every probe result");
 
 /* The leader evaluates the probe results at this interval. */
 #define EVALUATION_INTERVAL_NS (500 * MS)

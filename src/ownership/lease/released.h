@@ -15,7 +15,7 @@ const struct release_set *released_get_partial(const struct core *core, int node
 bool released_has_exception(const struct release_set *report, unsigned slot);
 
 /* Adds an exception to a report. Returns false if the list is full; the report must then be discarded. */
-NODISCARD bool released_add_exception(struct release_set *report, unsigned slot);
+[[nodiscard]] bool released_add_exception(struct release_set *report, unsigned slot);
 
 /* Records a report of `node` itself. No report takes back a release that is already known. */
 void released_record(struct core *core, int node, const struct release_set *report);

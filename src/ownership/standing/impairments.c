@@ -47,7 +47,7 @@ static const struct
 
 enum condition_kind conditions_find_bar(const struct core *core, int node, time_ns now)
 {
-    FOR_FIRST(row, IMPAIRMENTS, LENGTH(IMPAIRMENTS)) {
+    FOR_FIRST(row, IMPAIRMENTS, countof(IMPAIRMENTS)) {
         if (row->applies(core, node, now) && condition_has_effect(row->kind, EFFECT_BARS_HOLDING)) {
             return row->kind;
         }
@@ -57,7 +57,7 @@ enum condition_kind conditions_find_bar(const struct core *core, int node, time_
 
 void conditions_add_impairments(const struct core *core, int node, time_ns now, struct conditions *list)
 {
-    FOR_FIRST(row, IMPAIRMENTS, LENGTH(IMPAIRMENTS)) {
+    FOR_FIRST(row, IMPAIRMENTS, countof(IMPAIRMENTS)) {
         if (row->applies(core, node, now)) {
             conditions_add(list, row->kind, "");
         }

@@ -10,7 +10,6 @@
  * nodes. See docs/design/survival.md.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "ownership/core.h"

@@ -17,7 +17,7 @@ static const enum history_kind CONFLICT_EVENTS[] = {
     [CONFLICT_DEFENDED] = HISTORY_DEFENDED,
     [CONFLICT_YIELDED] = HISTORY_YIELDED,
 };
-_Static_assert(LENGTH(CONFLICT_EVENTS) == CONFLICT_KINDS_N, "each kind of conflict has an event");
+static_assert(countof(CONFLICT_EVENTS) == CONFLICT_KINDS_N, "each kind of conflict has an event");
 
 static void add_event(const struct apply *apply, const struct vip *vip, enum history_kind kind, const struct obstacles *reported)
 {

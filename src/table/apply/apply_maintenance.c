@@ -29,7 +29,7 @@ static const uint8_t NEXT[] = {
     [STEP_FAILED] = BIT(STEP_DRAINING) | BIT(STEP_DRAINED) | BIT(STEP_RETURNING) | BIT(STEP_SKIPPED),
     [STEP_SKIPPED] = 0,
 };
-_Static_assert(LENGTH(NEXT) == STEP_STATES_N, "each state of a step has a row");
+static_assert(countof(NEXT) == STEP_STATES_N, "each state of a step has a row");
 
 bool maintenance_may(enum step_state from, enum step_state to)
 {

@@ -100,8 +100,8 @@ const struct attribute VIP_ATTRIBUTES[] = {
      .help = "neither probe nor judge these ports, such as 25/tcp,5060/udp; also takes \"all\" and \"none\" (default: 22/tcp)"},
     {"pinned", VIP_SET_PINNED, &ATTRIBUTE_PINNED, SETTING_FIELD(pinned), .help = "whether vip move has pinned the VIP to a node"},
 };
-const int VIP_ATTRIBUTES_N = LENGTH(VIP_ATTRIBUTES);
-_Static_assert(LENGTH(VIP_ATTRIBUTES) <= VIP_ATTRIBUTES_MAX, "each attribute has a bit of its own");
+const int VIP_ATTRIBUTES_N = countof(VIP_ATTRIBUTES);
+static_assert(countof(VIP_ATTRIBUTES) <= VIP_ATTRIBUTES_MAX, "each attribute has a bit of its own");
 
 #define CHECK_ROW(from, kind_of_value, member, key, how, ...) {key, 0, &(how), MEMBER(check_spec, member), from, __VA_ARGS__},
 
@@ -125,8 +125,8 @@ const struct attribute CHECK_ATTRIBUTES[] = {
     CHECK_ROWS(CHECK_ROW, CHECK_ROW, CHECK_ROW, 2)
     MANAGED_BY_ROW(0, MEMBER(check_spec, managed_by)),
 };
-const int CHECK_ATTRIBUTES_N = LENGTH(CHECK_ATTRIBUTES);
-_Static_assert(LENGTH(CHECK_ATTRIBUTES) == NODE_CHECK_KINDS_N + LENGTH((struct attribute[]){CHECK_ROWS(CHECK_ROW, CHECK_ROW, CHECK_ROW, 2)}) + 1,
+const int CHECK_ATTRIBUTES_N = countof(CHECK_ATTRIBUTES);
+static_assert(countof(CHECK_ATTRIBUTES) == NODE_CHECK_KINDS_N + countof((struct attribute[]){CHECK_ROWS(CHECK_ROW, CHECK_ROW, CHECK_ROW, 2)}) + 1,
                "each kind of health check has a row");
 
 const struct attribute GROUP_ATTRIBUTES[] = {
@@ -136,7 +136,7 @@ const struct attribute GROUP_ATTRIBUTES[] = {
     /** Default: as in `settings`. */
     {"failback", 0, &ATTRIBUTE_FAILBACK, MEMBER(group, failback), .help = "overrides the cluster's failback setting"},
 };
-const int GROUP_ATTRIBUTES_N = LENGTH(GROUP_ATTRIBUTES);
+const int GROUP_ATTRIBUTES_N = countof(GROUP_ATTRIBUTES);
 
 /* The rows of SETTING_ATTRIBUTES are sorted by name, which is the order in which changes are shown to
  * users. */
@@ -214,7 +214,7 @@ const struct attribute SETTING_ATTRIBUTES[] = {
     {"unit-kill-after", 0, &ATTRIBUTE_TIME, MEMBER(settings, unit_kill_after_ms), .since = 8, .max = UNIT_KILL_AFTER_MAX_MS, .standard = 5000,
      .expected = "a time of at most 5m", .help = "how long a systemd unit that has failed its check may take to stop"},
 };
-const int SETTING_ATTRIBUTES_N = LENGTH(SETTING_ATTRIBUTES);
+const int SETTING_ATTRIBUTES_N = countof(SETTING_ATTRIBUTES);
 
 #define TIMING_ROW(name, member, text) {name, 0, &ATTRIBUTE_TIME, MEMBER(timing, member), .max = 600000, .expected = "a time of at most 10m", .help = (text)}
 

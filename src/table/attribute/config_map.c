@@ -71,7 +71,7 @@ static const char *known_elsewhere(const char *word, const char *const words[], 
         {"virtual_ipaddress", "vips"}, {"virtual_ips", "vips"}, {"virtual-ips", "vips"}, {"addresses", "vips"}, {"ips", "vips"},
     };
 
-    for (size_t i = 0; i < LENGTH(names); i++) {
+    for (size_t i = 0; i < countof(names); i++) {
         if (strcasecmp(word, names[i][0]) != 0) {
             continue;
         }
@@ -140,7 +140,7 @@ bool config_is_nothing(const struct document_node *value)
     if (value->kind != DOCUMENT_SCALAR || value->quoted) {
         return false;
     }
-    for (int i = 0; i < (int)LENGTH(words); i++) {
+    for (int i = 0; i < (int)countof(words); i++) {
         if (streq(value->text, words[i])) {
             return true;
         }

@@ -63,14 +63,14 @@ bool config_key_is(const char *name, const char *key);
 
 /* Parse every value of `map` by its key's line in keys[n]; ret_values[i] = the value of keys[i], NULL where it is not
  * given; ret_values may be NULL. Refused: unknown keys, missing required ones, wrong kinds, and what the parsers refuse. */
-NODISCARD int config_read_map(struct config_reader *reader, const struct document_node *map,
+[[nodiscard]] int config_read_map(struct config_reader *reader, const struct document_node *map,
     const struct config_key keys[], int n, void *base, const struct document_node *ret_values[]);
 
 /* Returns `err`, unless the reader collects errors. It then passes on the message, if there is a new one, and returns 0. */
 int config_defer_error(struct config_reader *reader, int err);
 
 /* Refuses a document that is no map. */
-NODISCARD int config_check_root(struct config_reader *reader, const char *example);
+[[nodiscard]] int config_check_root(struct config_reader *reader, const char *example);
 
 /* "file:line:column: message" for the place of `at`, in a request "key: message"; returns -EINVAL. */
 int config_refuse(struct config_reader *reader, const struct document_node *at, const char *format, ...) PRINTF(3, 4);
@@ -88,7 +88,7 @@ int config_refuse_octal(struct config_reader *reader, const struct document_node
 const char *config_found(const struct document_node *value);
 
 /* A duration in any notation with a unit, like 200ms, 1.5 min or 1h30m; what is longer than any is UINT32_MAX. */
-NODISCARD int config_read_time(struct config_reader *reader, const struct document_node *value, uint32_t *ret_ms);
+[[nodiscard]] int config_read_time(struct config_reader *reader, const struct document_node *value, uint32_t *ret_ms);
 
 /* Refuse a word that is none of words[n], with a near one where there is one; returns -EINVAL. */
 int config_refuse_word(struct config_reader *reader, const struct document_node *at, const char *what,

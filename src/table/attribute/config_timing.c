@@ -106,7 +106,7 @@ static int read_automatic_timing(struct config_reader *reader, const struct docu
         }
     }
     if (value->kind == DOCUMENT_MAP) {
-        int err = config_read_map(reader, value, keys, LENGTH(keys), wanted, NULL);
+        int err = config_read_map(reader, value, keys, countof(keys), wanted, NULL);
         if (err != 0) {
             return err;
         }

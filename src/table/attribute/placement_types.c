@@ -34,7 +34,7 @@ static int parse_failback_delay(struct config_reader *reader, const struct docum
         return config_refuse(
             reader, value,
             "'%.40s' is not a valid failback: expected never, auto, or a time like 'after 10m'%s",
-            value->text, near_hint(near_name(value->text, SUGGESTIONS, LENGTH(SUGGESTIONS)), '\'', hint));
+            value->text, near_hint(near_name(value->text, SUGGESTIONS, countof(SUGGESTIONS)), '\'', hint));
     }
     int err = config_read_time(reader, &delay, &ms);
     if (err != 0) {

@@ -134,7 +134,7 @@ static int parse_user_hook(struct config_reader *reader, const struct document_n
     if (value->kind == DOCUMENT_SCALAR) {
         err = parse_hook_program_name(reader, value, hook->program);
     } else {
-        err = config_read_map(reader, value, keys, LENGTH(keys), hook, NULL);
+        err = config_read_map(reader, value, keys, countof(keys), hook, NULL);
     }
     if (hook->program[0] == '\0') {
         hook->timeout_ms = 0;

@@ -45,18 +45,18 @@ static inline struct cluster_reader *cluster_of(struct config_reader *reader)
 }
 
 /* Validates and copies the name of an object. `what` is the kind of object, such as "a VIP". */
-NODISCARD int cluster_read_name(struct config_reader *reader, const struct document_node *at,
-                                const char *what, char ret[NAME_SIZE]);
+[[nodiscard]] int cluster_read_name(struct config_reader *reader, const struct document_node *at,
+                                    const char *what, char ret[NAME_SIZE]);
 
 /* Rejects a list or a map. `expected` describes the valid values. */
-NODISCARD int cluster_read_scalar(struct config_reader *reader, const struct document_node *value,
-                                  const char *expected);
+[[nodiscard]] int cluster_read_scalar(struct config_reader *reader, const struct document_node *value,
+                                      const char *expected);
 
 /* Returns the slot of the node with this name or address, or SLOT_NONE. */
 int cluster_find_node(struct config_reader *reader, const char *name);
 
 /* Resolves the name of a node that may hold VIPs to its slot. */
-NODISCARD int cluster_read_node(struct config_reader *reader, const struct document_node *at, int *ret);
+[[nodiscard]] int cluster_read_node(struct config_reader *reader, const struct document_node *at, int *ret);
 
 /* Adds a cause and advice to the error `rv`, and returns `rv`. */
 int cluster_hint(struct cluster_reader *reader, enum error_cause cause, int rv, const char *format, ...)
@@ -67,7 +67,7 @@ int cluster_refuse_unknown(struct config_reader *reader, const struct document_n
                            const char *noun, const char *const names[], int n);
 
 /* Rejects a value if the cluster's data format is older than `since`. */
-NODISCARD int cluster_refuse_format(struct cluster_reader *reader, const struct document_node *at,
-                                    uint32_t since);
+[[nodiscard]] int cluster_refuse_format(struct cluster_reader *reader, const struct document_node *at,
+                                        uint32_t since);
 
 #endif

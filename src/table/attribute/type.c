@@ -9,8 +9,8 @@
 
 #define QUOTED_ITEM_MAX_LEN 60 /* number of characters of an invalid item that a message shows */
 #define LIST_ITEM_SIZE 1024
-_Static_assert(ROUTES_SIZE <= LIST_ITEM_SIZE && RECEIVER_TARGET_SIZE <= LIST_ITEM_SIZE,
-               "the longest lists fit");
+static_assert(ROUTES_SIZE <= LIST_ITEM_SIZE && RECEIVER_TARGET_SIZE <= LIST_ITEM_SIZE,
+              "the longest lists fit");
 
 /* ------------------------------------------------------------------ comparing */
 

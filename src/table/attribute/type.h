@@ -132,8 +132,8 @@ static inline const struct attribute *attribute_next_sibling(const struct attrib
 int cluster_keys(const struct attribute rows[], int n, struct config_key ret[]);
 
 /* Parses a whole number within the row's range. Returns 0 or a negative errno. */
-NODISCARD int cluster_read_number(struct config_reader *reader, const struct document_node *value,
-                                  const struct attribute *row, uint32_t *ret);
+[[nodiscard]] int cluster_read_number(struct config_reader *reader, const struct document_node *value,
+                                      const struct attribute *row, uint32_t *ret);
 
 /* Compares two struct prefer by their node, for qsort(). */
 int cluster_compare_prefers(const void *a, const void *b);

@@ -41,7 +41,7 @@ struct alert
     uint16_t resolving;                /* the set of receivers whose pending message resolves the alert */
     uint64_t announced[RECEIVERS_MAX]; /* the number of the message that announces it to a receiver, or 0 */
 };
-_Static_assert(RECEIVERS_MAX <= 16, "a set of receivers fits into 16 bits");
+static_assert(RECEIVERS_MAX <= 16, "a set of receivers fits into 16 bits");
 
 struct alerts
 {

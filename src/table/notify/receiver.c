@@ -16,7 +16,7 @@
 #define SEVERITY_NAMES "info", "warning", "critical"
 
 static const char *const SEVERITIES[] = {SEVERITY_NAMES};
-_Static_assert(LENGTH(SEVERITIES) == SEVERITIES_N, "each severity has a name");
+static_assert(countof(SEVERITIES) == SEVERITIES_N, "each severity has a name");
 
 const char *severity_text(enum severity severity)
 {
@@ -256,7 +256,7 @@ static const char *set_program_name(const struct attribute *row, void *object, c
                                     const char **ret_invalid)
 {
     struct receiver *receiver = object;
-    _Static_assert(HOOK_PROGRAM_SIZE <= RECEIVER_TARGET_SIZE, "a valid program name fits");
+    static_assert(HOOK_PROGRAM_SIZE <= RECEIVER_TARGET_SIZE, "a valid program name fits");
 
     if (!is_valid_exec_program_name(name)) {
         return row->expected;

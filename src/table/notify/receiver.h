@@ -9,7 +9,6 @@
  * history. These entries are numbered consecutively; table->n_history is the number of the next one.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/severity.h"
@@ -110,8 +109,8 @@ enum receiver_key
     RECEIVER_KEY_NODES,
     RECEIVER_KEYS_N
 };
-_Static_assert(RECEIVER_KEY_SEVERITY == RECEIVER_METHODS_N,
-               "each delivery method has a key of the same value");
+static_assert(RECEIVER_KEY_SEVERITY == RECEIVER_METHODS_N,
+              "each delivery method has a key of the same value");
 
 /* Returns the name of a severity: "info", "warning" or "critical". */
 const char *severity_text(enum severity severity);

@@ -412,7 +412,7 @@ static bool is_valid_http_path(const char *text)
 
 const char *service_set_check_method(struct check_spec *check, enum check_kind kind, const char *text)
 {
-    _Static_assert(NAME_SIZE <= SERVICE_TARGET_SIZE, "a valid program name fits");
+    static_assert(NAME_SIZE <= SERVICE_TARGET_SIZE, "a valid program name fits");
     const char *target = "";
 
     switch (kind) {

@@ -12,7 +12,7 @@ const struct changed_default CHANGED_DEFAULTS[] = {
     {"bgp.table", 0, 6, true},   {"min-lease", 0, 7, MIN_LEASE_TIMING}, {"min-lease", 7, 8, MIN_LEASE_AUTO},
     {"pair-voters", 0, 6, true}, {"unit-failure-expiry", 0, 8, 0},      {"unit-kill-after", 0, 8, 0},
 };
-const int CHANGED_DEFAULTS_N = LENGTH(CHANGED_DEFAULTS);
+const int CHANGED_DEFAULTS_N = countof(CHANGED_DEFAULTS);
 
 const struct attribute *defaults_get_setting(const struct changed_default *change)
 {

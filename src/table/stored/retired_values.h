@@ -5,7 +5,6 @@
  * (base/retired_setting.h). They decide what an entry of such a format does to the table, which must be the
  * same on every version. Nothing else may depend on them. In later formats, they are all zero. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct retired_values

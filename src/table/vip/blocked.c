@@ -7,7 +7,7 @@
 #include "table/vip/refusal.h"
 #include "table/vip/units.h"
 
-_Static_assert(BLOCKED_VIPS_MAX >= UNITS_MAX, "a report can list every VIP that has a unit");
+static_assert(BLOCKED_VIPS_MAX >= UNITS_MAX, "a report can list every VIP that has a unit");
 
 bool blocked_vips_contain(const struct blocked_vips *blocked, int slot)
 {

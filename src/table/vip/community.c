@@ -16,7 +16,7 @@ static const struct
 
 static bool parse_well_known_community(const char *text, size_t len, struct community *ret)
 {
-    for (size_t i = 0; i < LENGTH(WELL_KNOWN); i++) {
+    for (size_t i = 0; i < countof(WELL_KNOWN); i++) {
         if (strlen(WELL_KNOWN[i].name) == len && strncmp(text, WELL_KNOWN[i].name, len) == 0) {
             *ret = (struct community){.n_parts = COMMUNITY_PARTS_STANDARD,
                                       .parts = {WELL_KNOWN_FIRST_PART, WELL_KNOWN[i].second_part}};

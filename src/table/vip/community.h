@@ -3,7 +3,6 @@
 
 /* Parses BGP communities. The table stores them as a comma-separated list, such as "65000:100,no-export". */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define COMMUNITY_PARTS_STANDARD 2 /* RFC 1997: two numbers of 16 bits */

@@ -8,7 +8,6 @@
  * The enums are stored, so new values must be appended. They are packed because every VIP contains them.
  */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "table/enum_count.h"

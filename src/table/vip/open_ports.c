@@ -50,7 +50,7 @@ static bool parse_range(const char **cursor, struct port_range *ret)
 
 static bool parse_protocol(const char *suffix, size_t len, uint8_t *ret)
 {
-    for (size_t i = 0; i < LENGTH(PROTOCOLS); i++) {
+    for (size_t i = 0; i < countof(PROTOCOLS); i++) {
         if (strlen(PROTOCOLS[i].suffix) == len && strncasecmp(suffix, PROTOCOLS[i].suffix, len) == 0) {
             *ret = PROTOCOLS[i].protocol;
             return true;

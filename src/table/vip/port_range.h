@@ -3,7 +3,6 @@
 
 /* A range of the ports of a service. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct port_range

@@ -24,7 +24,7 @@ static const struct
     [PORT_SIGN_NO_SOCKET] = {"no-socket", "no server listens there"},
     [PORT_SIGN_CLIENTS_UNANSWERED] = {"clients-unanswered", "clients get no answer"},
 };
-static_assert(LENGTH(SIGNS) == PORT_SIGNS_N, "each sign has a row");
+static_assert(countof(SIGNS) == PORT_SIGNS_N, "each sign has a row");
 
 enum port_state port_sign_get_state(enum port_sign sign)
 {

@@ -32,7 +32,7 @@ const struct refusal_type REFUSAL_TYPES[] = {
     },
 };
 /* clang-format on */
-_Static_assert(LENGTH(REFUSAL_TYPES) == REFUSAL_KINDS_N, "each kind of refusal has a row");
+static_assert(countof(REFUSAL_TYPES) == REFUSAL_KINDS_N, "each kind of refusal has a row");
 
 bool refusals_equal(const struct refusal *a, const struct refusal *b)
 {

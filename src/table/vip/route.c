@@ -16,14 +16,14 @@ static const char *const KIND_KEYWORDS[] = {
     [VIP_ROUTE_PROHIBIT] = "prohibit",
     [VIP_ROUTE_THROW] = "throw",
 };
-_Static_assert(LENGTH(KIND_KEYWORDS) == VIP_ROUTE_KINDS_N, "each kind of route has a keyword");
+static_assert(countof(KIND_KEYWORDS) == VIP_ROUTE_KINDS_N, "each kind of route has a keyword");
 
 static const char *const METRIC_KEYWORDS[] = {
     [VIP_ROUTE_MTU] = "mtu",           [VIP_ROUTE_ADVMSS] = "advmss",     [VIP_ROUTE_WINDOW] = "window",
     [VIP_ROUTE_HOPLIMIT] = "hoplimit", [VIP_ROUTE_INITCWND] = "initcwnd", [VIP_ROUTE_INITRWND] = "initrwnd",
     [VIP_ROUTE_QUICKACK] = "quickack",
 };
-_Static_assert(LENGTH(METRIC_KEYWORDS) == VIP_ROUTE_METRICS_N, "each metric has a keyword");
+static_assert(countof(METRIC_KEYWORDS) == VIP_ROUTE_METRICS_N, "each metric has a keyword");
 
 /* The numbers of the scopes are those of the kernel's RT_SCOPE_* constants. */
 static const struct route_named_number SCOPES[] = {
@@ -90,7 +90,7 @@ static bool parse_table_or_vrf(struct route_words *words, struct vip_route *rout
 
 static bool parse_route_scope(struct route_words *words, struct vip_route *route)
 {
-    if (route_try_parse_next_named_number(words, SCOPES, LENGTH(SCOPES), &route->scope)) {
+    if (route_try_parse_next_named_number(words, SCOPES, countof(SCOPES), &route->scope)) {
         return true;
     }
     return route_parse_next_byte(words, 0, "global, site, link or host", &route->scope);
@@ -113,7 +113,7 @@ static bool parse_route_option(struct route_words *words, struct vip_route *rout
         return parse_hop_weight(words, hop);
     }
 
-    int metric = route_word_find_in_keywords(words, METRIC_KEYWORDS, LENGTH(METRIC_KEYWORDS));
+    int metric = route_word_find_in_keywords(words, METRIC_KEYWORDS, countof(METRIC_KEYWORDS));
     if (metric >= 0) {
         return parse_route_metric_value(words, &route->metrics[metric]);
     }
@@ -174,7 +174,7 @@ static bool parse_route_options(struct route_words *words, struct vip_route *rou
 /* Parses a whole route, starting at the current word. Returns false after recording an error. */
 static bool parse_route(struct route_words *words, struct vip_route *route)
 {
-    int kind = route_word_find_in_keywords(words, KIND_KEYWORDS, LENGTH(KIND_KEYWORDS));
+    int kind = route_word_find_in_keywords(words, KIND_KEYWORDS, countof(KIND_KEYWORDS));
 
     memset(route, 0, sizeof *route);
     route->scope = VIP_SCOPE_UNSPECIFIED;

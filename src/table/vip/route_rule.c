@@ -104,7 +104,7 @@ static bool parse_uid_range(struct route_words *words, struct vip_rule *rule)
 
 static bool parse_ip_protocol(struct route_words *words, struct vip_rule *rule)
 {
-    if (route_try_parse_next_named_number(words, IP_PROTOCOLS, LENGTH(IP_PROTOCOLS), &rule->protocol)) {
+    if (route_try_parse_next_named_number(words, IP_PROTOCOLS, countof(IP_PROTOCOLS), &rule->protocol)) {
         return true;
     }
     return route_parse_next_byte(words, 1, "tcp, udp or a protocol number", &rule->protocol);
@@ -169,7 +169,7 @@ static bool parse_rule_option(struct route_words *words, struct vip_rule *rule)
     if (route_word_equals(words, "table") || route_word_equals(words, "lookup")) {
         return route_parse_next_table(words, &rule->table);
     }
-    if (route_word_find_in_keywords(words, PRIORITY, LENGTH(PRIORITY)) >= 0) {
+    if (route_word_find_in_keywords(words, PRIORITY, countof(PRIORITY)) >= 0) {
         return route_parse_next_number(words, 1, UINT32_MAX, "a number of at least 1", &rule->priority);
     }
     if (route_word_equals(words, "iif") || route_word_equals(words, "dev")) {
@@ -193,7 +193,7 @@ static bool parse_rule_option(struct route_words *words, struct vip_rule *rule)
     if (route_word_equals(words, "dport")) {
         return parse_port_range(words, &rule->dport);
     }
-    if (route_word_find_in_keywords(words, SUPPRESS, LENGTH(SUPPRESS)) >= 0) {
+    if (route_word_find_in_keywords(words, SUPPRESS, countof(SUPPRESS)) >= 0) {
         return parse_suppressed_prefix_length(words, rule);
     }
     return route_set_parse_error(words,

@@ -123,7 +123,7 @@ bool route_parse_next_table(struct route_words *words, uint32_t *ret)
 {
     uint8_t named = 0;
 
-    if (route_try_parse_next_named_number(words, TABLES, LENGTH(TABLES), &named)) {
+    if (route_try_parse_next_named_number(words, TABLES, countof(TABLES), &named)) {
         *ret = named;
         return true;
     }
@@ -166,7 +166,7 @@ bool route_parse_prefix(struct route_words *words, uint8_t family, struct prefix
     static const char *const MATCH_ALL[] = {"default", "all", "any"};
     struct prefix prefix;
 
-    if (route_word_find_in_keywords(words, MATCH_ALL, LENGTH(MATCH_ALL)) >= 0) {
+    if (route_word_find_in_keywords(words, MATCH_ALL, countof(MATCH_ALL)) >= 0) {
         *ret = (struct prefix){.addr.family = family};
         return true;
     }

@@ -3,7 +3,6 @@
 
 /* What the table has of a VIP, and what VIPs refer to: groups, health checks, hooks. */
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/addr.h"
@@ -99,7 +98,7 @@ enum hook_point
 #define HOOK_POINTS_N 4 /* that a user gives hooks */
 #define HOOK_RUNS_N 6
 ASSERT_ENUM_COUNT(hook_point, HOOK_RUNS_N);
-_Static_assert(HOOK_POINTS_N == HOOK_ATTACH, "the points of user hooks come before HOOK_ATTACH");
+static_assert(HOOK_POINTS_N == HOOK_ATTACH, "the points of user hooks come before HOOK_ATTACH");
 
 /* A program that is run then: by its name in the node's own directory of hooks. */
 struct hook

@@ -16,7 +16,7 @@
 /* Replaced records of up to this total size never cause a compaction. */
 #define TOLERATED_GARBAGE_BYTES 4096u
 
-_Static_assert(VIP_ATTRIBUTES_MAX < 256, "a row's tag fits into a byte");
+static_assert(VIP_ATTRIBUTES_MAX < 256, "a row's tag fits into a byte");
 
 /* Returns the size in bytes of the record that begins at `offset`. */
 static uint32_t get_strings_record_size(const struct text_store *store, uint32_t offset)

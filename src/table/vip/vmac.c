@@ -55,11 +55,11 @@ bool vmac_parse(const char *text, uint16_t *ret)
     static const char *const OFF[] = {"", "no", "false", "off", "none"};
     static const char *const ON[] = {"yes", "true", "on"};
 
-    if (matches_any_keyword(text, OFF, LENGTH(OFF))) {
+    if (matches_any_keyword(text, OFF, countof(OFF))) {
         *ret = 0;
         return true;
     }
-    if (matches_any_keyword(text, ON, LENGTH(ON))) {
+    if (matches_any_keyword(text, ON, countof(ON))) {
         *ret = VMAC_FROM_ADDRESS;
         return true;
     }

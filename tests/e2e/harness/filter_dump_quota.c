@@ -4,7 +4,6 @@
 
 #include <linux/rtnetlink.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>

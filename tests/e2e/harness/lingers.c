@@ -3,7 +3,6 @@
  * is otherwise then does happen. */
 
 #include <dlfcn.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -2,7 +2,6 @@
  * the rtnl lock busy. It is loaded with LD_PRELOAD, and acts while the file $SLOW_ADDRESSES exists. */
 
 #include <linux/rtnetlink.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>

@@ -3,7 +3,6 @@
  * of its event loop. The stall is in the connect() with which the daemon probes the other node.
  */
 
-#include <stdbool.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>

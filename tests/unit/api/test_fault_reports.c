@@ -185,5 +185,5 @@ static const struct report_case CASES[] = {
 
 int main(int argc, char **argv)
 {
-    return report_run_cases(CASES, LENGTH(CASES), argc, argv);
+    return report_run_cases(CASES, countof(CASES), argc, argv);
 }

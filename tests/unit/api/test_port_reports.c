@@ -169,7 +169,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(the_metric_has_only_this_nodes_known_verdicts),
     };
 
-    if (report_run_cases(CASES, LENGTH(CASES), argc, argv) != EXIT_SUCCESS) {
+    if (report_run_cases(CASES, countof(CASES), argc, argv) != EXIT_SUCCESS) {
         return EXIT_FAILURE;
     }
     return cmocka_run_group_tests(tests, nullptr, nullptr);

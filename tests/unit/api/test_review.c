@@ -367,7 +367,7 @@ static void test_each_attribute_has_the_same_effect_by_command_and_by_document(v
 static void apply_as_list(struct table *table, const struct object_change *change)
 {
     static char bytes[4096];
-    static _Alignas(max_align_t) char scratch[4 * sizeof(struct object_item)];
+    static alignas(max_align_t) char scratch[4 * sizeof(struct object_item)];
     struct command command = {.format = table->format};
     struct command decoded;
     struct object_item item;
@@ -1023,7 +1023,7 @@ static void test_entering_or_leaving_the_configuration_is_a_revision(void **stat
     require(bench, "apply", 0,
             "{checks: {" BASE_CHECKS "}, vips: {" BASE_VIPS "}, services: {s: {" POOL "}}}");
     AUTO_FREE char *before = export_table(bench);
-    for (size_t i = 0; i < LENGTH(CHANGES); i++) {
+    for (size_t i = 0; i < countof(CHANGES); i++) {
         uint64_t revision = bench->cluster->table->revision;
 
         require(bench, CHANGES[i][0], 0, CHANGES[i][1]);
@@ -1118,7 +1118,7 @@ static unsigned pick_below(size_t n)
     return (unsigned)((random_state >> 11) % n);
 }
 
-#define PICK(...) ((const char *[]){__VA_ARGS__})[pick_below(LENGTH(((const char *[]){__VA_ARGS__})))]
+#define PICK(...) ((const char *[]){__VA_ARGS__})[pick_below(countof(((const char *[]){__VA_ARGS__})))]
 
 /* Writes `pattern` with a random digit from 0 to 3 for each '#', and a random node for each '?'. */
 static void fill_pattern(const char *pattern, struct buffer *to)
@@ -1196,7 +1196,7 @@ static bool make_random_change(struct bench *bench)
         {"settings.set", "{bgp: {as: 6510#}, failback: auto}"},
         {"settings.set", "{arbiter: gateway, voters: {count: 5}}"},
     };
-    const char *const *command = COMMANDS[pick_below(LENGTH(COMMANDS))];
+    const char *const *command = COMMANDS[pick_below(countof(COMMANDS))];
     char yaml[YAML_SIZE];
     struct buffer args = buffer_from_array(yaml, sizeof yaml);
 

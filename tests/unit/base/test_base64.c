@@ -15,7 +15,7 @@ static void test_encoding_matches_the_vectors_of_rfc_4648(void **state)
                                                     "Zm9vYg==", "Zm9vYmE=", "Zm9vYmFy"};
     char text[BASE64_ENCODED_SIZE(6)];
 
-    for (size_t len = 0; len < LENGTH(ENCODED_BY_LENGTH); len++) {
+    for (size_t len = 0; len < countof(ENCODED_BY_LENGTH); len++) {
         base64_encode((const uint8_t *)"foobar", len, text);
         assert_string_equal(text, ENCODED_BY_LENGTH[len]);
     }

@@ -38,7 +38,7 @@ static void test_only_control_characters_and_invalid_bytes_are_replaced(void **s
         {"cut \xe6\x97", "cut   "},
     };
 
-    for (size_t i = 0; i < LENGTH(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         char text[64];
 
         snprintf(text, sizeof text, "%s", cases[i].text);
@@ -91,7 +91,7 @@ static void test_invisible_and_lookalike_characters_are_shown_as_code_points(voi
     };
     char shown[64];
 
-    for (size_t i = 0; i < LENGTH(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         assert_string_equal(utf8_escape_misleading(cases[i].text, shown, sizeof shown), cases[i].shown);
     }
     assert_string_equal(utf8_escape_misleading("abc\xc3\xa5", shown, 5), "abc");

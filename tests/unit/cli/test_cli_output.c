@@ -155,7 +155,7 @@ static void test_values_are_printed_as_yaml_and_json(void **state)
     };
 
     (void)state;
-    for (size_t i = 0; i < LENGTH(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         char *out = print_json_in_format(FORMAT_YAML, cases[i][0]);
         char *json = print_json_in_format(FORMAT_JSON, cases[i][0]);
         char *to = json;

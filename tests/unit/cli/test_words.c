@@ -254,7 +254,7 @@ static void test_the_most_similar_name_is_suggested(void **state)
     };
 
     (void)state;
-    for (size_t i = 0; i < LENGTH(lines); i++) {
+    for (size_t i = 0; i < countof(lines); i++) {
         struct line typed;
         struct cli cli;
 

@@ -88,10 +88,10 @@ static struct backend_silence scan_pool(const struct balance_count counts[3])
     struct backend_silence backends[3] = {0};
     const struct backend_silence *const all[] = {&backends[0], &backends[1], &backends[2]};
 
-    for (size_t i = 0; i < 2 * LENGTH(all); i++) {
-        const struct pool_silence pool = backend_silence_sum_up(all, LENGTH(all));
+    for (size_t i = 0; i < 2 * countof(all); i++) {
+        const struct pool_silence pool = backend_silence_sum_up(all, countof(all));
 
-        backend_silence_update(&backends[i % LENGTH(all)], &counts[i % LENGTH(all)], &pool, false, NOW_S);
+        backend_silence_update(&backends[i % countof(all)], &counts[i % countof(all)], &pool, false, NOW_S);
     }
     return backends[2];
 }

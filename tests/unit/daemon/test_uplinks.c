@@ -20,14 +20,14 @@ static uint8_t find_losses(struct uplinks *known, const struct interface interfa
 {
     struct link links[2] = {0};
 
-    for (size_t i = 0; i < LENGTH(links) && interfaces[i].prefix != nullptr; i++) {
+    for (size_t i = 0; i < countof(links) && interfaces[i].prefix != nullptr; i++) {
         bool has_length;
 
         assert_int_equal(prefix_parse(interfaces[i].prefix, &links[i].prefixes[0], &has_length), 0);
         links[i].n_prefixes = 1;
         links[i].out = interfaces[i].default_routes;
     }
-    return uplinks_find_losses(known, links, LENGTH(links));
+    return uplinks_find_losses(known, links, countof(links));
 }
 
 static void test_each_change_has_its_losses(void **state)

@@ -133,7 +133,7 @@ static const struct
 
 static void test_error_message_names_the_cause(void **state)
 {
-    for (size_t i = 0; i < LENGTH(INVALID_DOCUMENTS); i++) {
+    for (size_t i = 0; i < countof(INVALID_DOCUMENTS); i++) {
         assert_int_equal(validate_document(INVALID_DOCUMENTS[i].yaml, false), CONTROL_USAGE);
         if (strstr(error, INVALID_DOCUMENTS[i].cause) == NULL) {
             fail_msg("%s\nsays: %s\nnot:  %s", INVALID_DOCUMENTS[i].yaml, error, INVALID_DOCUMENTS[i].cause);

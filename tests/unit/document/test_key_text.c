@@ -36,7 +36,7 @@ static void test_key_files_with_white_space_and_comments_are_parsed(void **state
         {FIRST_KEY SECOND_KEY "\n", 2}, /* a key appended to a file that lacked its final newline */
     };
 
-    for (size_t i = 0; i < LENGTH(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct config_keys keys = {0};
         char why[KEY_TEXT_ERROR_SIZE] = "";
 
@@ -86,8 +86,8 @@ static void test_invalid_key_file_is_rejected_with_the_reason(void **state)
     char why[KEY_TEXT_ERROR_SIZE] = "";
     struct config_keys keys = {.n = 7};
 
-    for (size_t i = 0; i < LENGTH(cases); i++) {
-        size_t len = i + 1 == LENGTH(cases) ? 4 : strlen(cases[i].text);
+    for (size_t i = 0; i < countof(cases); i++) {
+        size_t len = i + 1 == countof(cases) ? 4 : strlen(cases[i].text);
 
         assert_int_equal(key_text_parse(cases[i].text, len, &keys, why), -EINVAL);
         assert_string_equal(why, cases[i].why);

@@ -74,10 +74,10 @@ static struct example current_example;
 static int set_up_cluster_table(void **state)
 {
     static const char *const NAMES[] = {"a", "b", "c", "main", "backup", "lb1", "lb2"};
-    static struct found_node nodes[LENGTH(NAMES)];
+    static struct found_node nodes[countof(NAMES)];
     struct command command = {.type = COMMAND_FOUND};
     struct outcome outcome;
-    int n = LENGTH(NAMES);
+    int n = countof(NAMES);
 
     make_table_empty(&table);
     for (int i = 0; i < n; i++) {
@@ -228,7 +228,7 @@ static const char *strip_document_comments(const char *text, char *out)
 static const char *format_notes_summary(const struct import *import, char *out, size_t size)
 {
     static const char *const SEVERITY_NAMES[] = {"note", "lost", "warning", "error"};
-    _Static_assert(LENGTH(SEVERITY_NAMES) == IMPORT_ERROR + 1, "each severity has a name");
+    static_assert(countof(SEVERITY_NAMES) == IMPORT_ERROR + 1, "each severity has a name");
     size_t n;
     size_t len = 0;
     const struct import_note *notes = import_get_notes(import, &n);

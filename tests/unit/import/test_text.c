@@ -16,7 +16,7 @@ static void test_shell_reads_quoted_word_unchanged(void **state)
     static const char *const WORDS[] = {"", "plain", "it's", "'''", "$HOME `id` \\ \"x\" *", "a;b|c&d", "-n"};
     struct arena arena = {0};
 
-    for (size_t i = 0; i < LENGTH(WORDS); i++) {
+    for (size_t i = 0; i < countof(WORDS); i++) {
         char output[64] = "";
         const char *command = arena_printf(&arena, "printf %%s %s", shell_quote_word(&arena, WORDS[i]));
         FILE *shell = popen(command, "r"); /* NOLINT(cert-env33-c) */

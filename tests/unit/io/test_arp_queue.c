@@ -132,7 +132,7 @@ static void test_tickets_go_by_priority_and_then_by_arrival(void **state)
                                                    ARP_FIRST, ARP_FIRST,  ARP_FIRST};
 
     open_bed((struct arp_policy){.rate = 10});
-    for (int key = 0; key < (int)LENGTH(PRIORITIES); key++) {
+    for (int key = 0; key < (int)countof(PRIORITIES); key++) {
         submit(key, "a", PRIORITIES[key]);
     }
     run_for(10);

@@ -36,7 +36,7 @@ static const char *const MODES[] = {"nat", "direct", "owner"};
 static const char *const CAUSES[] = {"the backend fails",      "the backend is forgotten",
                                      "the port is removed",    "the VIP is removed from the service",
                                      "the service is removed", "the client is not allowed any more"};
-_Static_assert(COUNT(MODES) == MODES_N && COUNT(CAUSES) == CAUSES_N, "every mode and cause has a name");
+static_assert(COUNT(MODES) == MODES_N && COUNT(CAUSES) == CAUSES_N, "every mode and cause has a name");
 
 static void apply_first_n_services(size_t n)
 {

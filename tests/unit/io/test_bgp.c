@@ -42,7 +42,7 @@ static void test_bird_session_line_gives_state_and_error(void **state)
     /* clang-format on */
 
     (void)state;
-    for (size_t i = 0; i < LENGTH(CASES); i++) {
+    for (size_t i = 0; i < countof(CASES); i++) {
         struct bird_status status = {.code = 1002};
         bird_parse_reply_line(CASES[i].line, &status);
         const struct bird_session *session = &status.sessions[MAX(CASES[i].neighbor, 0)];
@@ -82,7 +82,7 @@ static void test_bird_replies_give_error_bfd_state_and_session_details(void **st
     struct bird_status status = {.code = 0};
     unsigned n_replies = 0;
 
-    for (size_t i = 0; i < LENGTH(LINES); i++) {
+    for (size_t i = 0; i < countof(LINES); i++) {
         if (bird_parse_reply_line(LINES[i], &status)) {
             n_replies++;
         }
@@ -108,10 +108,10 @@ static void test_only_well_formed_communities_are_valid(void **state)
         ",",    "1",    "1:",   ":1",      "65536:1", "1:65536",  "1:2,",
         "1:2:", "1: 2", "-1:2", "1:2:3:4", "1:2);",   "no-expor", "4294967296:1:2"};
 
-    for (size_t i = 0; i < LENGTH(VALID); i++) {
+    for (size_t i = 0; i < countof(VALID); i++) {
         assert_true(community_list_is_valid(VALID[i]));
     }
-    for (size_t i = 0; i < LENGTH(INVALID); i++) {
+    for (size_t i = 0; i < countof(INVALID); i++) {
         assert_false(community_list_is_valid(INVALID[i]));
     }
 }

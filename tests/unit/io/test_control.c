@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <grp.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -532,13 +531,13 @@ static void test_unread_replies_of_readers_leave_room_for_root(void **state)
 {
     struct bench *bench = *state;
     int fds[8];
-    size_t len = CONTROL_QUEUED_MAX / LENGTH(fds);
+    size_t len = CONTROL_QUEUED_MAX / countof(fds);
     char back[5];
 
     need_root();
     unsigned char *frame = calloc(1, len);
     assert_int_equal(chmod(bench->dir, 0755) | chmod(bench->path, 0666), 0);
-    for (unsigned i = 0; i < LENGTH(fds); i++) {
+    for (unsigned i = 0; i < countof(fds); i++) {
         assert_int_equal(seteuid(65533 + i % 2), 0);
         fds[i] = dial(bench);
         assert_int_equal(seteuid(0), 0);

@@ -162,7 +162,7 @@ static void test_changing_a_vips_prefix_length_never_removes_the_address(void **
 static void test_vips_beyond_the_limit_get_a_host_prefix_except_the_first_of_a_subnet(void **state)
 {
     struct netlink_item vips[NETLINK_SUBNET_VIPS_MAX + 3];
-    const int n = LENGTH(vips);
+    const int n = countof(vips);
 
     for (int i = 0; i < n; i++) {
         vips[i] = make_vip_address_request(i < n - 2 ? "10.0.0.0/16" : "10.1.0.0/16", true);

@@ -126,7 +126,7 @@ static void set_vip_location_in_fence(enum fence_here here)
 {
     const struct addr vips[] = {parse_address(VIP4), parse_address(VIP6)};
 
-    assert_done(nft_fence_set_here(fence, vips, LENGTH(vips), here));
+    assert_done(nft_fence_set_here(fence, vips, countof(vips), here));
 }
 
 static void open_inactive_fence(bool uses_spare, int inherited_fd)
@@ -136,7 +136,7 @@ static void open_inactive_fence(bool uses_spare, int inherited_fd)
                                 parse_address(VIP4)};
 
     assert_done(nft_fence_open(&options, &fence));
-    assert_done(nft_fence_replace_vips(fence, vips, LENGTH(vips)));
+    assert_done(nft_fence_replace_vips(fence, vips, countof(vips)));
     set_vip_location_in_fence(FENCE_HERE);
 }
 
@@ -402,7 +402,7 @@ static void test_socket_receives_nothing_for_a_vip_without_a_lease(void **state)
                                            "ip neigh replace " VIP6 " lladdr 02:00:00:00:00:01 dev client0"));
     bed_enter(client);
     int sender = socket(AF_INET6, SOCK_DGRAM, 0);
-    for (size_t i = 0; i < LENGTH(DESTINATIONS); i++) {
+    for (size_t i = 0; i < countof(DESTINATIONS); i++) {
         assert_int_equal(inet_pton(AF_INET6, DESTINATIONS[i], &address.sin6_addr), 1);
         assert_int_equal(sendto(sender, &i, sizeof i, 0, (struct sockaddr *)&address, sizeof address),
                          sizeof i);
@@ -410,7 +410,7 @@ static void test_socket_receives_nothing_for_a_vip_without_a_lease(void **state)
     size_t first_received = 0;
     assert_true(wait_readable(server, (int)(BED_PATIENCE_NS / BED_MS)));
     assert_int_equal(recv(server, &first_received, sizeof first_received, 0), sizeof first_received);
-    assert_int_equal(first_received, LENGTH(DESTINATIONS) - 1);
+    assert_int_equal(first_received, countof(DESTINATIONS) - 1);
     close(sender);
     close(server);
 }
@@ -469,16 +469,16 @@ static void test_fence_has_space_for_all_vips(void **state)
     static struct fence_vip_links links[FENCE_VIPS_MAX];
     const uint32_t ifindex = if_nametoindex("node0");
 
-    for (size_t i = 0; i < LENGTH(vips); i++) {
+    for (size_t i = 0; i < countof(vips); i++) {
         links[i] = (struct fence_vip_links){{ifindex, ifindex + 1}};
         vips[i] = (struct addr){.family = 4, .bytes = {10, 1, (uint8_t)(i >> 8), (uint8_t)i}};
     }
-    vips[LENGTH(vips) - 2] = parse_address(VIP4);
-    vips[LENGTH(vips) - 1] = parse_address(VIP6);
+    vips[countof(vips) - 2] = parse_address(VIP4);
+    vips[countof(vips) - 1] = parse_address(VIP6);
     open_inactive_fence(false, -1);
-    assert_done(nft_fence_replace_vips(fence, vips, LENGTH(vips)));
-    assert_done(nft_fence_set_here(fence, vips, LENGTH(vips), FENCE_HERE));
-    assert_done(nft_fence_set_vip_links(fence, vips, links, LENGTH(vips)));
+    assert_done(nft_fence_replace_vips(fence, vips, countof(vips)));
+    assert_done(nft_fence_set_here(fence, vips, countof(vips), FENCE_HERE));
+    assert_done(nft_fence_set_vip_links(fence, vips, links, countof(vips)));
     uint64_t begin_ns = bed_now();
     assert_done(nft_fence_activate(fence));
     print_message("%d VIPs are written in %ju ms\n", FENCE_VIPS_MAX,

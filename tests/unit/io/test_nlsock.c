@@ -52,7 +52,7 @@ static void test_each_request_of_a_batch_has_its_own_result(void **state)
 
     sh("echo 1 >/proc/sys/net/ipv6/conf/v0/disable_ipv6");
     assert_int_equal(rtsock_open(&sock, false), 0);
-    assert_int_equal(rtsock_submit(&sock, requests, LENGTH(requests)), 0);
+    assert_int_equal(rtsock_submit(&sock, requests, countof(requests)), 0);
     rtsock_close(&sock);
 
     assert_int_equal(requests[0].result, -EACCES);

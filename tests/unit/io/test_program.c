@@ -73,7 +73,7 @@ static void test_path_is_trusted_only_if_others_cannot_redirect_it(void **state)
         printf("skipped: it takes root to act as another user\n");
         skip();
     }
-    for (size_t i = 0; i < LENGTH(CASES); i++) {
+    for (size_t i = 0; i < countof(CASES); i++) {
         sh("cd %s && rm -rf * && mkdir right wrong own shared && chown %d own && chmod 1777 shared && for "
            "word in right wrong; do "
            "printf '#!/bin/sh\\necho %%s\\n' $word >$word/p; done && chmod 755 */p && OTHER=%d && { %s; }",
@@ -98,7 +98,7 @@ static void test_path_without_a_program_is_rejected(void **state)
                                     {"link", "nosuch: No such file"},
                                     {"right/directory", "is not an executable file"},
                                     {"nosuch/p", "nosuch/p is missing: there is no directory /"}};
-    for (size_t i = 0; i < LENGTH(paths); i++) {
+    for (size_t i = 0; i < countof(paths); i++) {
         snprintf(path, sizeof path, "%s/%s", dir, paths[i][0]);
         assert_true(program_verify_trusted(path, why, sizeof why) < 0);
         assert_non_null(strstr(why, paths[i][1]));

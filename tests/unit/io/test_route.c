@@ -182,7 +182,7 @@ static void test_routes_and_rules_are_added_once_and_removed(void **state)
     set_up_veth_pair();
     char *before = list_routes_once_stable();
 
-    for (size_t i = 0; i < LENGTH(ROUTES); i++) {
+    for (size_t i = 0; i < countof(ROUTES); i++) {
         struct gateway gateway = parse_gateway_route(ROUTES[i].text, ROUTES[i].family);
         for (int attempt = 0; attempt < 2; attempt++) {
             int err = gateway_set_route(&gateway, true, NULL);
@@ -195,7 +195,7 @@ static void test_routes_and_rules_are_added_once_and_removed(void **state)
         assert_string_equal(after, before);
         free(after);
     }
-    for (size_t i = 0; i < LENGTH(RULES); i++) {
+    for (size_t i = 0; i < countof(RULES); i++) {
         struct vip_rule rule = parse_policy_rule(RULES[i].text);
         for (int attempt = 0; attempt < 2; attempt++) {
             int err = gateway_add_or_delete_rule(&rule, RULES[i].family, true, NULL);
@@ -281,12 +281,12 @@ static void test_flush_removes_only_routes_and_rules_added_by_vipd(void **state)
        " ip -6 route add blackhole 2001:db8::/32 table 9 && ip -6 rule add from fd00::50 table 9");
     char *before = list_routes_once_stable();
 
-    for (size_t i = 0; i < LENGTH(ROUTES); i++) {
+    for (size_t i = 0; i < countof(ROUTES); i++) {
         struct gateway gateway = parse_gateway_route(ROUTES[i].text, ROUTES[i].family);
         assert_true(gateway_set_route(&gateway, true, NULL) >=
                     0); /* The host may already have the same route. */
     }
-    for (size_t i = 0; i < LENGTH(RULES); i++) {
+    for (size_t i = 0; i < countof(RULES); i++) {
         struct vip_rule rule = parse_policy_rule(RULES[i].text);
         assert_int_equal(gateway_add_or_delete_rule(&rule, RULES[i].family, true, NULL), 0);
     }
@@ -308,12 +308,12 @@ static bool has_digest(void *ud, const struct marked_route *found)
 /* Adds the case with this number, counting the routes and then the rules. Returns its digest. */
 static uint64_t add_route_or_rule(size_t number)
 {
-    if (number < LENGTH(ROUTES)) {
+    if (number < countof(ROUTES)) {
         struct gateway gateway = parse_gateway_route(ROUTES[number].text, ROUTES[number].family);
         assert_true(gateway_set_route(&gateway, true, nullptr) >= 0);
         return gateway_digest_route(&gateway);
     }
-    const struct kernel_case *row = &RULES[number - LENGTH(ROUTES)];
+    const struct kernel_case *row = &RULES[number - countof(ROUTES)];
     struct vip_rule rule = parse_policy_rule(row->text);
     assert_true(gateway_add_or_delete_rule(&rule, row->family, true, nullptr) >= 0);
     return gateway_digest_rule(&rule, row->family);
@@ -323,7 +323,7 @@ static uint64_t add_route_or_rule(size_t number)
  */
 static void test_sweep_keeps_exactly_the_route_or_rule_with_a_digest(void **state)
 {
-    constexpr size_t N_CASES = LENGTH(ROUTES) + LENGTH(RULES);
+    constexpr size_t N_CASES = countof(ROUTES) + countof(RULES);
 
     (void)state;
     if (!netns_available()) {

@@ -86,7 +86,7 @@ static int exit_after_two_notifications(void *ud)
 /* With CLONE_VFORK, the caller is in an uninterruptible sleep until the child ends. */
 static void test_wait_for_the_kernel_is_no_hang(void **state)
 {
-    static _Alignas(16) char stack[256 * 1024];
+    static alignas(16) char stack[256 * 1024];
     int status = -1;
 
     pid_t child = clone(exit_after_two_notifications, stack + sizeof stack, CLONE_VFORK | SIGCHLD, NULL);

@@ -311,12 +311,12 @@ static void test_exactly_one_pod_founds_in_any_order_of_steps(void **state)
 
         contest = (struct contest){.secret_version = first_seed % 2};
         TEXT_COPY(contest.secret.founder, contest.secret_version != 0 ? "gone" : "");
-        for (unsigned i = 0; i < LENGTH(contest.contenders); i++) {
+        for (unsigned i = 0; i < countof(contest.contenders); i++) {
             add_pod(&contest.pods, FORMAT_TEMP("n%u", i), "", i + 1);
         }
         for (int step = 0; step < 200; step++) {
             seed = seed * 6364136223846793005u + 1442695040888963407u;
-            advance_contender(&contest, (seed >> 33) % LENGTH(contest.contenders));
+            advance_contender(&contest, (seed >> 33) % countof(contest.contenders));
         }
         FOR_ALL(contender, contest.contenders) {
             n_founders += contender->has_founded;

@@ -15,7 +15,7 @@ static uint32_t draw(uint64_t *seed, uint32_t bound)
     return (uint32_t)(*seed >> 33) % bound;
 }
 
-#define DRAW_FROM(seed, array) (array)[draw(seed, LENGTH(array))]
+#define DRAW_FROM(seed, array) (array)[draw(seed, countof(array))]
 
 static const char *const POOLS[] = {
     "{'lan': {'addresses': ['10.0.0.0/29', 'fd00::100/127']}, 'extra': {'addresses': ['10.0.1.1'], 'auto': "

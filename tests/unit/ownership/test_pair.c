@@ -56,7 +56,7 @@ static void test_other_node_gets_no_ack_until_it_has_applied_the_takeover(void *
     bed_step(bed, (struct event){.type = EV_ARBITER, .arbiter = {bed->table->pair.number, true}});
     assert_false(is_heartbeat_acked(bed, before));
 
-    table_configure(bed->table, before + 1, AFTER_TAKEOVER, LENGTH(AFTER_TAKEOVER));
+    table_configure(bed->table, before + 1, AFTER_TAKEOVER, countof(AFTER_TAKEOVER));
     bed_applied(bed);
     assert_false(is_heartbeat_acked(bed, before));
     assert_true(is_heartbeat_acked(bed, before + 1));

@@ -64,7 +64,7 @@ static void add_checks(const struct situation *situation)
 {
     const uint64_t failing[] = {situation->fails_first_check, situation->fails_second_check};
 
-    for (size_t i = 0; i < LENGTH(failing); i++) {
+    for (size_t i = 0; i < countof(failing); i++) {
         table.checks[i] = (struct check){
             .spec = check_spec_default(), .changed = 1, .passing = ALL & ~failing[i], .failing = failing[i]};
         table.checks[i].spec.name[0] = (char)('x' + i);

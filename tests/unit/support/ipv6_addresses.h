@@ -6,7 +6,6 @@
  * wait for that route. */
 
 #include <linux/if_addr.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

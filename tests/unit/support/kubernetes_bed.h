@@ -218,7 +218,7 @@ static inline void set_pods(struct world *world, const char *service, const char
  * (c), without a network (n), or labelled edge=yes (e). */
 static inline void set_nodes(struct world *world, const char *marks)
 {
-    for (size_t i = 0; i < LENGTH(world->nodes); i++) {
+    for (size_t i = 0; i < countof(world->nodes); i++) {
         bool has_exclusion = marks[i] == 'x' || marks[i] == 'f';
         const char *label =
             has_exclusion ? "node.kubernetes.io/exclude-from-external-load-balancers" : "edge";
@@ -233,7 +233,7 @@ static inline void set_nodes(struct world *world, const char *marks)
         object_free(world->nodes[i]);
         world->nodes[i] = object_read(&KUBE_NODE, json);
     }
-    world->n_nodes = LENGTH(world->nodes);
+    world->n_nodes = countof(world->nodes);
 }
 
 static inline void make_plan(const struct world *world, bool is_list_fresh, struct plan *ret)

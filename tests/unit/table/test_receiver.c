@@ -94,7 +94,7 @@ static void test_receiver_attributes_are_validated(void **state)
     };
 
     (void)state;
-    for (size_t i = 0; i < LENGTH(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct receiver receiver;
         receiver_init_defaults(&receiver);
         bool is_valid = parse_as_request(&receiver, cases[i].key, cases[i].text);
@@ -122,7 +122,7 @@ static void test_webhook_url_is_shown_without_secrets(void **state)
     char shown[RECEIVER_TARGET_SIZE];
 
     (void)state;
-    for (size_t i = 0; i < LENGTH(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct receiver receiver;
         receiver_init_defaults(&receiver);
         assert_null(attribute_add_item(&RECEIVER_ATTRIBUTES[RECEIVER_KEY_WEBHOOK], &receiver, cases[i][0]));
@@ -148,7 +148,7 @@ static void test_secrets_in_strings_are_masked(void **state)
     char shown[64];
 
     (void)state;
-    for (size_t i = 0; i < LENGTH(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         assert_string_equal(secret_redact(cases[i][0], shown, sizeof shown), cases[i][1]);
     }
     assert_string_equal(secret_redact("https://host/x", shown, 10), "https://h");
@@ -529,7 +529,7 @@ static void test_mail_subject_is_encoded_as_ascii(void **state)
 
     (void)state;
     assert_non_null(notice);
-    for (size_t i = 0; i < LENGTH(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         char bytes[8192] = "";
         char expected[256];
         struct buffer text = {.bytes = bytes, .size = sizeof bytes};
@@ -676,9 +676,9 @@ static void test_only_loopback_hosts_count_as_local(void **state)
     char text[128];
 
     (void)state;
-    for (size_t i = 0; i < LENGTH(local) + LENGTH(others); i++) {
-        bool is_local = i < LENGTH(local);
-        const char *host = is_local ? local[i] : others[i - LENGTH(local)];
+    for (size_t i = 0; i < countof(local) + countof(others); i++) {
+        bool is_local = i < countof(local);
+        const char *host = is_local ? local[i] : others[i - countof(local)];
 
         snprintf(text, sizeof text, "url smtp://%s\nfrom a@b\nto c\nca /etc/ca.pem\n\nx", host);
         assert_true(parse_delivery_request(text, &order));
@@ -702,7 +702,7 @@ static void test_smtp_greeting_uses_fully_qualified_host_name(void **state)
     char url[40];
 
     (void)state;
-    for (size_t i = 0; i < LENGTH(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         snprintf(text, sizeof text, "url %s\nfrom a@b\nto c\n\nx", cases[i][0]);
         assert_true(parse_delivery_request(text, &order));
         assert_string_equal(delivery_add_ehlo_name_to_url(&order, cases[i][1], url, sizeof url), cases[i][2]);
@@ -729,7 +729,7 @@ static void test_passwords_are_sent_only_over_tls_or_loopback(void **state)
     struct delivery_request order;
 
     (void)state;
-    for (size_t i = 0; i < LENGTH(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         assert_true(parse_delivery_request(cases[i].text, &order));
         if (delivery_may_send_password(&order) != cases[i].hides) {
             fail_msg("%s", cases[i].text);
@@ -752,7 +752,7 @@ static void test_webhook_url_is_masked_in_server_responses(void **state)
 
     (void)state;
     assert_true(parse_delivery_request("url http://chat.example.com/services/T00/B00/sesame\n\n{}", &order));
-    for (size_t i = 0; i < LENGTH(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         char answer[120];
 
         snprintf(answer, sizeof answer, "%s", cases[i][0]);

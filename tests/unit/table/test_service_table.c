@@ -188,7 +188,7 @@ static void test_invalid_service_is_rejected_with_reason(void **state)
 
     (void)state;
     assert_int_equal(apply_command(table, &command).code, OUTCOME_DONE);
-    for (size_t i = 0; i < LENGTH(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         command = make_service_command("other", cases[i].vip, cases[i].ports, cases[i].to);
         struct outcome outcome = apply_command(table, &command);
         assert_string_equal(outcome.detail, cases[i].why);

@@ -55,7 +55,7 @@ static void test_listen_addresses_are_parsed(void **state)
     char buf[ENDPOINT_TEXT_MAX];
     (void)state;
 
-    for (size_t i = 0; i < LENGTH(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct endpoint endpoint;
         bool is_valid = settings_parse_listen_address(cases[i].text, &endpoint);
         if (is_valid != (cases[i].expected != NULL) ||
@@ -128,7 +128,7 @@ static void test_api_paths_map_to_commands(void **state)
                                        "/api/drain",
                                        "/api/statusx",
                                        "api/status"};
-    for (size_t i = 0; i < LENGTH(none); i++) {
+    for (size_t i = 0; i < countof(none); i++) {
         assert_false(web_route_find(none[i], &route));
     }
 }
@@ -158,7 +158,7 @@ static void test_api_paths_are_read_only(void **state)
                 found = &commands[n];
             }
         }
-        for (size_t n = 0; n < LENGTH(harmless); n++) {
+        for (size_t n = 0; n < countof(harmless); n++) {
             if (streq(harmless[n], last)) {
                 is_read_only = true;
             }
@@ -190,10 +190,10 @@ static void test_host_header_must_be_localhost_or_an_address(void **state)
     (void)state;
 
     assert_true(access_allows_host_header(NULL));
-    for (size_t i = 0; i < LENGTH(good); i++) {
+    for (size_t i = 0; i < countof(good); i++) {
         assert_true(access_allows_host_header(good[i]));
     }
-    for (size_t i = 0; i < LENGTH(bad); i++) {
+    for (size_t i = 0; i < countof(bad); i++) {
         if (access_allows_host_header(bad[i])) {
             fail_msg("%s is let in", bad[i]);
         }

@@ -22,7 +22,7 @@ static struct
 {
     uint8_t bytes[COMMAND_BYTES_MAX];
     uint8_t again[COMMAND_BYTES_MAX];
-    _Alignas(max_align_t) uint8_t scratch[COMMAND_SCRATCH_BYTES];
+    alignas(max_align_t) uint8_t scratch[COMMAND_SCRATCH_BYTES];
     struct move moves[VIPS_MAX];
     struct vip_spec specs[VIPS_MAX];
     struct conflict_item items[CONFLICTS_MAX];
@@ -332,7 +332,7 @@ static struct command sample(enum command_type type)
     case COMMAND_PAUSE: {
         static const uint16_t SLOTS[] = {0, VIPS_MAX - 1};
 
-        command.pause = (struct pause_command){PAUSE_CLOCK_MAX_MS, PAUSE_MAX_LENGTH_MS, LENGTH(SLOTS), SLOTS};
+        command.pause = (struct pause_command){PAUSE_CLOCK_MAX_MS, PAUSE_MAX_LENGTH_MS, countof(SLOTS), SLOTS};
         break;
     }
     case COMMAND_UNBAR:
@@ -341,7 +341,7 @@ static struct command sample(enum command_type type)
         command.unbar.id = UINT64_MAX;
         break;
     case COMMAND_PORTS:
-        command.ports = (struct ports_command){NODES_MAX - 1, UINT64_MAX, LENGTH(mem.ports), mem.ports};
+        command.ports = (struct ports_command){NODES_MAX - 1, UINT64_MAX, countof(mem.ports), mem.ports};
         FOR_ALL(update, mem.ports) {
             *update = (struct port_update){UINT64_MAX, VIPS_MAX - 1, UINT16_MAX, true, PORT_SIGNS_N - 1, PORT_FACTS_ALL, PORT_IMPACT_OUTAGE, true, true, true};
         }

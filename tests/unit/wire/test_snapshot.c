@@ -298,7 +298,7 @@ static void random_ports(struct command *command, int node)
                                        .sign = (enum port_sign)below(PORT_SIGNS_N), .facts = (uint8_t)below(PORT_FACTS_ALL + 1),
                                        .impact = (enum port_impact)below(3), .fails_since_arrival = below(2), .is_forgotten = below(8) == 0};
     }
-    command->ports = (struct ports_command){(int8_t)node, table.nodes[node].id, LENGTH(updates), updates};
+    command->ports = (struct ports_command){(int8_t)node, table.nodes[node].id, countof(updates), updates};
 }
 
 static void random_reached(struct command *command)
@@ -720,7 +720,7 @@ static void random_configuration(void)
  * are equal all the way, and what commands leave behind can always be decoded again. */
 static void random_logs(void **state)
 {
-    _Alignas(max_align_t) static uint8_t scratch[COMMAND_SCRATCH_BYTES];
+    alignas(max_align_t) static uint8_t scratch[COMMAND_SCRATCH_BYTES];
     unsigned done = 0, refused = 0, gone = 0;
 
     for (unsigned log = 0; log < 12; log++) {

@@ -42,7 +42,7 @@ const char *fence_error(void);
  * CLOCK_BOOTTIME (a time namespace would shift it). Lease 0, no VIPs, nothing attached. Errors: -EPERM (a capability is
  * missing: CAP_BPF and CAP_NET_ADMIN are needed), -EOPNOTSUPP (the kernel is too old or built without it; the self-test
  * failed), -EADDRINUSE (another one is open in this network namespace), -ENOMEM, -errno. */
-NODISCARD int fence_open(struct fence **ret);
+[[nodiscard]] int fence_open(struct fence **ret);
 
 /* Lets go of it. With `remove` (orderly stop, the addresses are gone): takes ours off every interface, and returns what
  * failed, -errno. Without: all stays in force with the last lease stored; 0. NULL is fine. */
@@ -61,64 +61,64 @@ bool fence_try_exempt(const struct fence *fence, const char *dev, bool is_starti
  * The VIPs must have been set once before (-EINVAL). 0, FENCE_BEHIND; -ENODEV, -EBUSY (an `ingress`
  * qdisc of another is in the way, before Linux 6.6), -EOPNOTSUPP (a link type that is neither Ethernet nor plain IP, loopback, a shared
  * tc block), -ENOSPC (no priority left), -ERANGE (no room at the tcx hook), -errno. */
-NODISCARD int fence_attach(struct fence *fence, const char *dev);
+[[nodiscard]] int fence_attach(struct fence *fence, const char *dev);
 
 /* Takes ours off dev, whichever run put them there, and the qdisc if we made it and nobody else uses it. 0 also when
  * there is nothing; -ENODEV, -errno. */
-NODISCARD int fence_detach(struct fence *fence, const char *dev);
+[[nodiscard]] int fence_detach(struct fence *fence, const char *dev);
 
 /* Whether the programs of this very fence are on both sides of dev: 0, FENCE_ABSENT, FENCE_BEHIND, FENCE_FILTER, -ENODEV, -errno. */
-NODISCARD int fence_check(const struct fence *fence, const char *dev);
+[[nodiscard]] int fence_check(const struct fence *fence, const char *dev);
 
 /* Whether an earlier run's programs, or this one's, are asked first on both sides of dev: 0, FENCE_ABSENT, FENCE_BEHIND,
  * -ENODEV, -EOPNOTSUPP (no fence can stand there), -errno. */
-NODISCARD int fence_check_any(const char *dev);
+[[nodiscard]] int fence_check_any(const char *dev);
 
 /* Returns whether fence_check_any() succeeds for every interface that can have a fence and needs one. */
 bool fence_is_attached_everywhere(void);
 
 /* Tests whether a fence of either kind understands the interface's link type. Returns 0, -EOPNOTSUPP, -ENODEV or another negative errno. */
-NODISCARD int fence_check_link_type(const char *dev);
+[[nodiscard]] int fence_check_link_type(const char *dev);
 
 /* Calls each() for every interface, also after a failure; returns the first result that was not 0. */
 int fence_each_link(int (*each)(const char *dev, unsigned ifindex, void *ud), void *ud);
 
 /* Takes ours off every interface of this network namespace (uninstall). -EBUSY while a fence is open in it. */
-NODISCARD int fence_remove_all(void);
+[[nodiscard]] int fence_remove_all(void);
 
 /* For a node that does without a fence: the place of the one daemon of this network namespace, until *ret_fd is closed, so that
  * what an earlier run left is nobody's. -EADDRINUSE (another one has it, with or without a fence), -errno. */
-NODISCARD int fence_lock(int *ret_fd);
+[[nodiscard]] int fence_lock(int *ret_fd);
 /* By who has that: as fence_remove_all(). No addresses may be left that an earlier run's fence is to keep. 0, -errno. */
-NODISCARD int fence_remove_left(void);
+[[nodiscard]] int fence_remove_left(void);
 
 /* The set of all VIPs of the table, not only this node's: at most VIPS_MAX, in any order, repetitions are harmless;
  * family 4 or 6. Replacing writes the difference only. Adding what is there and deleting what is not is fine. -EINVAL
  * (not an address), -ENOSPC (full), -ENOMEM, -errno; after a failed replacement the set is in between: replace it
  * again. */
-NODISCARD int fence_vips_replace(struct fence *fence, const struct addr *vips, size_t n);
-NODISCARD int fence_vip_add(struct fence *fence, const struct addr *vip);
-NODISCARD int fence_vip_del(struct fence *fence, const struct addr *vip);
+[[nodiscard]] int fence_vips_replace(struct fence *fence, const struct addr *vips, size_t n);
+[[nodiscard]] int fence_vip_add(struct fence *fence, const struct addr *vip);
+[[nodiscard]] int fence_vip_del(struct fence *fence, const struct addr *vip);
 
 /* Whether n VIPs of the set, one at least, have their place on this host; what is new in the set has not. As one that has not, the host itself sends no
  * ARP and no neighbour advertisement, lease or not, whoever has put the address there. -ENOMEM, -errno. */
-NODISCARD int fence_vips_here(struct fence *fence, const struct addr *vips, size_t n, enum fence_here here);
+[[nodiscard]] int fence_vips_here(struct fence *fence, const struct addr *vips, size_t n, enum fence_here here);
 
 /* How it stands with the addresses of n VIPs of the set, one at least, in this kernel; of what is new in the set it is not known. What this
  * kernel does not have it passes on to others, and for others, as any host does, lease or not. Before an address is added it is one that the
  * kernel has. -ENOMEM, -errno. */
-NODISCARD int fence_vips_kernel(struct fence *fence, const struct addr *vips, size_t n, enum fence_kernel state);
+[[nodiscard]] int fence_vips_kernel(struct fence *fence, const struct addr *vips, size_t n, enum fence_kernel state);
 
 /* Sets the interfaces of n VIPs of the set, one at least. A packet that arrives there for a VIP that this kernel does not have never reaches
  * the host's stack. A new VIP has no interfaces. Returns 0 or -errno. */
-NODISCARD int fence_set_vip_links(struct fence *fence, const struct addr *vips, const struct fence_vip_links *links, size_t n);
+[[nodiscard]] int fence_set_vip_links(struct fence *fence, const struct addr *vips, const struct fence_vip_links *links, size_t n);
 
 /* Replaces the rules that close the ports of VIPs. The list must be sorted. Returns 0 or -errno. */
-NODISCARD int fence_replace_port_rules(struct fence *fence, const struct port_rules *rules);
+[[nodiscard]] int fence_replace_port_rules(struct fence *fence, const struct port_rules *rules);
 
 /* These functions set and delete the properties of one of at most FENCE_LINKS_MAX interfaces. They return 0 or -errno. */
-NODISCARD int fence_set_link(struct fence *fence, uint32_t ifindex, const struct fence_link *link);
-NODISCARD int fence_delete_link(struct fence *fence, uint32_t ifindex);
+[[nodiscard]] int fence_set_link(struct fence *fence, uint32_t ifindex, const struct fence_link *link);
+[[nodiscard]] int fence_delete_link(struct fence *fence, uint32_t ifindex);
 
 /* Sets whether the load balancer runs after the fence, and so gets those packets first. Any thread may call this function. */
 void fence_set_has_balancer(const struct fence *fence, bool has_balancer);
@@ -153,7 +153,7 @@ struct fence_expiring_vips
 };
 
 /* Returns 0 or -errno. */
-NODISCARD int fence_replace_expiring_vips(struct fence *fence, const struct fence_expiring_vips *vips);
+[[nodiscard]] int fence_replace_expiring_vips(struct fence *fence, const struct fence_expiring_vips *vips);
 void fence_set_daemon_deadline(struct fence *fence, uint64_t end_boottime_ns);
 
 /* Closes the gate for good: what sets the lease afterwards sets nothing. For a node that ends. */
@@ -176,12 +176,12 @@ struct fence_stats
     uint64_t ip_out;     /* packets from a VIP */
     uint64_t unreadable; /* cut short, or with more tags or extension headers than any honest frame */
 };
-NODISCARD int fence_stats(const struct fence *fence, struct fence_stats *ret);
+[[nodiscard]] int fence_stats(const struct fence *fence, struct fence_stats *ret);
 
 /* Runs one of the programs on a frame that goes nowhere, `repeat` times (1..), by the kernel's own test facility.
  * `bare`: the program for links without a link-layer header. ret_ns: mean cost of a run. A dropped frame counts in
  * fence_stats. len 14..3000. */
-NODISCARD int fence_try(const struct fence *fence, enum fence_side side, bool bare, const void *frame, size_t len,
+[[nodiscard]] int fence_try(const struct fence *fence, enum fence_side side, bool bare, const void *frame, size_t len,
                         uint32_t repeat, bool *ret_dropped, uint32_t *ret_ns);
 
 #endif

@@ -56,8 +56,8 @@ struct fence_hook_kind
 };
 
 /* 0, or -errno with *ret untouched; no qdisc means an empty hook. -EAGAIN: it changed during every reading. */
-NODISCARD int fence_hook_read(int ifindex, enum fence_side side, struct fence_hook *ret);
-NODISCARD int fence_hook_read_kind(int ifindex, enum fence_side side, const struct fence_hook_kind *kind, struct fence_hook *ret);
-NODISCARD int fence_qdisc_read(int ifindex, enum fence_qdisc *ret);
+[[nodiscard]] int fence_hook_read(int ifindex, enum fence_side side, struct fence_hook *ret);
+[[nodiscard]] int fence_hook_read_kind(int ifindex, enum fence_side side, const struct fence_hook_kind *kind, struct fence_hook *ret);
+[[nodiscard]] int fence_qdisc_read(int ifindex, enum fence_qdisc *ret);
 
 #endif

@@ -25,20 +25,20 @@ struct fence_kept_path
 };
 
 /* Adds or replaces the entry of a VIP. Returns 0 or -errno. */
-NODISCARD int fence_set_kept_vip(struct fence *fence, const struct addr *vip,
-                                 const struct fence_kept_vip *state);
+[[nodiscard]] int fence_set_kept_vip(struct fence *fence, const struct addr *vip,
+                                     const struct fence_kept_vip *state);
 
 /* Deletes the entry of a VIP, if there is one. */
 void fence_delete_kept_vip(struct fence *fence, const struct addr *vip);
 
 /* Returns whether a frame of a connection that this host keeps for the VIP has arrived since the last call,
  * and stores the source address of the last one. */
-NODISCARD bool fence_take_kept_sender(struct fence *fence, const struct addr *vip, uint8_t ret_mac[6]);
+[[nodiscard]] bool fence_take_kept_sender(struct fence *fence, const struct addr *vip, uint8_t ret_mac[6]);
 
 /* Adds or replaces the entry of a connection. Without a `path`, this host serves the connection. Returns 0 or
  * -errno. */
-NODISCARD int fence_set_kept_connection(struct fence *fence, const struct connection *connection,
-                                        const struct fence_kept_path *path, uint64_t tag);
+[[nodiscard]] int fence_set_kept_connection(struct fence *fence, const struct connection *connection,
+                                            const struct fence_kept_path *path, uint64_t tag);
 
 /* Deletes the entry of a connection, unless it has been replaced by one with another tag. */
 void fence_delete_kept_connection(struct fence *fence, const struct connection *connection, uint64_t tag);
@@ -55,8 +55,8 @@ struct fence_withheld_reset
 
 /* Finds the withheld reset that follows the one of `previous`, or the first one if that is NULL. Returns
  * whether there is one. */
-NODISCARD bool fence_find_withheld_reset(const struct fence *fence, const struct connection *previous,
-                                         struct fence_withheld_reset *ret);
+[[nodiscard]] bool fence_find_withheld_reset(const struct fence *fence, const struct connection *previous,
+                                             struct fence_withheld_reset *ret);
 
 void fence_delete_withheld_reset(struct fence *fence, const struct connection *connection);
 

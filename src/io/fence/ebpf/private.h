@@ -24,6 +24,6 @@ struct fence
 };
 
 /* fence_remove_all without asking for the lock. */
-NODISCARD int fence_place_remove_everywhere(void);
+[[nodiscard]] int fence_place_remove_everywhere(void);
 
 #endif

@@ -51,32 +51,33 @@ struct addr fence_key_to_addr(const struct fence_key *key);
 
 /* Gets the descriptor and the kernel's id of a loaded program. Returns 0 or a negative errno. The program
  * still owns the descriptor. */
-NODISCARD int fence_get_program_id(const struct bpf_program *program, int *ret_fd, uint32_t *ret_id);
+[[nodiscard]] int fence_get_program_id(const struct bpf_program *program, int *ret_fd, uint32_t *ret_id);
 
 /* Adds the `n` counters that a per-CPU map has for `key`, of all CPUs, to `sums`. A missing key adds nothing.
  * Returns 0 or a negative errno. */
-NODISCARD int fence_sum_per_cpu_counters(int fd, const void *key, uint64_t *sums, size_t n);
+[[nodiscard]] int fence_sum_per_cpu_counters(int fd, const void *key, uint64_t *sums, size_t n);
 
 /* Attaches a program as a tc filter. If filter->prog_id is set, it replaces the existing filter with that
  * handle. Returns 0 or a negative errno. */
-NODISCARD int fence_filter_add(unsigned ifindex, enum fence_side side, const struct fence_filter *filter,
-                               int prog_fd);
+[[nodiscard]] int fence_filter_add(unsigned ifindex, enum fence_side side, const struct fence_filter *filter,
+                                   int prog_fd);
 
 /* Removes a tc filter. Returns 0, even if the filter does not exist, or a negative errno. */
-NODISCARD int fence_filter_remove(unsigned ifindex, enum fence_side side, const struct fence_filter *filter);
+[[nodiscard]] int fence_filter_remove(unsigned ifindex, enum fence_side side,
+                                      const struct fence_filter *filter);
 
 /*
  * Chooses the handle and priority for a new tc filter. It takes the first free handle from `handle` on, and
  * the first priority from `priority` on that is empty or has only filters of the same type as vipd's.
  * Returns 0 or -ENOSPC.
  */
-NODISCARD int fence_filter_choose(const char *dev, const struct fence_hook *hook, uint32_t handle,
-                                  unsigned priority, struct fence_filter *ret);
+[[nodiscard]] int fence_filter_choose(const char *dev, const struct fence_hook *hook, uint32_t handle,
+                                      unsigned priority, struct fence_filter *ret);
 
 /* Creates the clsact qdisc of an interface. Returns 0, -EEXIST or another negative errno. */
-NODISCARD int fence_qdisc_create(unsigned ifindex);
+[[nodiscard]] int fence_qdisc_create(unsigned ifindex);
 
 /* Removes the clsact qdisc of an interface. Returns 0, even if there is none, or a negative errno. */
-NODISCARD int fence_qdisc_remove(unsigned ifindex);
+[[nodiscard]] int fence_qdisc_remove(unsigned ifindex);
 
 #endif

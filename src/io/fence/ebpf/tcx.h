@@ -44,7 +44,7 @@ bool tcx_is_supported(void);
 
 /* Lists the programs on one side of an interface. Returns 0, -EOPNOTSUPP if the kernel has no tcx hook, or
  * another negative errno. */
-NODISCARD int tcx_list_programs(int ifindex, enum fence_side side, struct tcx_list *ret);
+[[nodiscard]] int tcx_list_programs(int ifindex, enum fence_side side, struct tcx_list *ret);
 
 /* Returns the position of a program in a list, or -1 if it is not there. */
 int tcx_find_position(const struct tcx_list *list, uint32_t id);
@@ -56,7 +56,7 @@ bool tcx_has_program(int ifindex, enum fence_side side, enum tcx_kind kind);
  * registered program of the same kind in that position is replaced without a gap, and others of that kind are
  * detached. Returns 0, -ENOENT if `after` is not attached, -ERANGE if the hook is full, or another negative
  * errno. */
-NODISCARD int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after);
+[[nodiscard]] int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after);
 
 /*
  * Repeats on one interface the replacements that tcx_attach_program() has made on others, with one system
@@ -76,7 +76,7 @@ unsigned tcx_count_programs(int ifindex);
 bool tcx_may_open_programs(void);
 
 /* Detaches all registered programs of a kind. Returns 0, even if there are none, or a negative errno. */
-NODISCARD int tcx_detach_programs(int ifindex, enum fence_side side, enum tcx_kind kind);
+[[nodiscard]] int tcx_detach_programs(int ifindex, enum fence_side side, enum tcx_kind kind);
 
 /*
  * Adds an eBPF program that an earlier daemon process attached to the registry, so that it can be replaced

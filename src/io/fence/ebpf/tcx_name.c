@@ -9,7 +9,7 @@
 
 /* A name begins with "lo", because network managers also match alternative names with patterns like "v*". */
 static const char *const PREFIXES[] = {[TCX_FENCE] = "lo-vipd-fence-", [TCX_SERVICES] = "lo-vipd-balance-"};
-_Static_assert(LENGTH(PREFIXES) == TCX_KINDS_N, "every kind of program has a prefix");
+static_assert(countof(PREFIXES) == TCX_KINDS_N, "every kind of program has a prefix");
 
 void tcx_name_format(const struct tcx_record *record, char ret[TCX_NAME_SIZE])
 {

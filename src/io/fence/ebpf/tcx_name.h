@@ -18,6 +18,6 @@ struct tcx_record
 void tcx_name_format(const struct tcx_record *record, char ret[TCX_NAME_SIZE]);
 
 /* Parses the name of a record. Returns false for any text that tcx_name_format() does not write. */
-NODISCARD bool tcx_name_parse(const char *name, struct tcx_record *ret);
+[[nodiscard]] bool tcx_name_parse(const char *name, struct tcx_record *ret);
 
 #endif

@@ -19,10 +19,10 @@ struct tcx_records
 };
 
 /* Reads all records. Returns 0 or a negative errno. */
-NODISCARD int tcx_record_read_all(struct tcx_records *ret);
+[[nodiscard]] int tcx_record_read_all(struct tcx_records *ret);
 
 /* Adds a record. Returns 0, even if it exists already, or a negative errno. */
-NODISCARD int tcx_record_add(const struct tcx_record *record);
+[[nodiscard]] int tcx_record_add(const struct tcx_record *record);
 
 /* Deletes the records of programs that are attached to no interface. After an error, the remaining records
  * stay until the next call. */

@@ -3,7 +3,6 @@
 
 /* Finds the reason for which the kernel's verifier has rejected an eBPF program. */
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /*

@@ -8,7 +8,7 @@
 
 #include "table/limits.h"
 
-_Static_assert(FENCE_VIPS_MAX == VIPS_MAX, "the kernel's set must have room for the whole table");
+static_assert(FENCE_VIPS_MAX == VIPS_MAX, "the kernel's set must have room for the whole table");
 
 static int key_compare(const void *a, const void *b)
 {

@@ -30,7 +30,8 @@ struct fence_traffic
 
 /* Begins to count the answers and refusals of a VIP that is not watched yet. With `has_alerts`, a port that
  * has answered under the same `tenure` also causes alerts. Returns 0 or -errno. */
-NODISCARD int fence_watch_vip(struct fence *fence, const struct addr *vip, uint64_t tenure, bool has_alerts);
+[[nodiscard]] int fence_watch_vip(struct fence *fence, const struct addr *vip, uint64_t tenure,
+                                  bool has_alerts);
 
 /* Adds a port to those whose counts no other traffic can displace, or removes it. */
 void fence_set_learnt_port(const struct fence *fence, const struct endpoint *at, bool is_udp, bool is_learnt);
@@ -43,7 +44,7 @@ struct fence_traffic fence_take_traffic(struct fence *fence, bool is_awaited);
 
 /* Reads the ports of all VIPs that have been watched, of which `n_learnt` are learnt. Returns their number,
  * or -errno. The caller frees *ret. */
-NODISCARD int fence_read_ports(const struct fence *fence, size_t n_learnt, struct fence_port **ret);
+[[nodiscard]] int fence_read_ports(const struct fence *fence, size_t n_learnt, struct fence_port **ret);
 
 /* Stops watching the VIP, if it is watched. */
 void fence_unwatch_vip(struct fence *fence, const struct addr *vip);
@@ -53,8 +54,8 @@ void fence_release_resets(struct fence *fence, const struct addr *vip);
 
 /* Calls on_alert() whenever a watched VIP refuses a client on a port that has served one. Returns 0 or
  * -errno. */
-NODISCARD int fence_alerts_open(struct fence_alerts **ret, const struct fence *fence, uv_loop_t *loop,
-                                fence_alert_fn *on_alert, void *ud);
+[[nodiscard]] int fence_alerts_open(struct fence_alerts **ret, const struct fence *fence, uv_loop_t *loop,
+                                    fence_alert_fn *on_alert, void *ud);
 
 /* Ends the calls, and frees `alerts`, which may be NULL. */
 void fence_alerts_close(struct fence_alerts *alerts);

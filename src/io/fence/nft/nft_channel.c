@@ -17,7 +17,7 @@
 #define RESEND_INTERVAL_MS 20
 #define COMMAND_TIMEOUT_MS 2000
 
-_Static_assert(sizeof(struct ether_arp) == NFT_COMMAND_OFFSET, "a command follows the ARP packet");
+static_assert(sizeof(struct ether_arp) == NFT_COMMAND_OFFSET, "a command follows the ARP packet");
 
 static const uint8_t FAMILIES[] = {NFPROTO_INET, NFPROTO_ARP};
 

@@ -12,7 +12,7 @@ struct nft_channel;
 
 /* Opens a channel to the nftables tables of the daemon process whose random number is `run`. Returns 0 or a
  * negative errno. */
-NODISCARD int nft_channel_open(uint32_t run, bool has_spare, struct nft_channel **ret);
+[[nodiscard]] int nft_channel_open(uint32_t run, bool has_spare, struct nft_channel **ret);
 
 /* Closes a channel, which may be NULL. */
 void nft_channel_close(struct nft_channel *channel);
@@ -23,23 +23,23 @@ void nft_channel_close(struct nft_channel *channel);
  * NFT_SET_TIMER), which then expires before this time of CLOCK_BOOTTIME. Returns 0, -ETIMEDOUT after two
  * seconds, or another negative errno.
  */
-NODISCARD int nft_channel_execute_command(struct nft_channel *channel, const struct nft_command *command,
-                                          uint64_t timer_end_ns);
+[[nodiscard]] int nft_channel_execute_command(struct nft_channel *channel, const struct nft_command *command,
+                                              uint64_t timer_end_ns);
 
 /* Sends a command like nft_channel_execute_command(), but does not wait. Returns whether it has been
  * executed. */
-NODISCARD bool nft_channel_try_command_without_waiting(struct nft_channel *channel,
-                                                       const struct nft_command *command,
-                                                       uint64_t timer_end_ns);
+[[nodiscard]] bool nft_channel_try_command_without_waiting(struct nft_channel *channel,
+                                                           const struct nft_command *command,
+                                                           uint64_t timer_end_ns);
 
 /* Sends a command like nft_channel_try_command_without_waiting(), but does not ask whether it has been
  * executed, which halves the cost. Returns whether the kernel has accepted the packets. */
-NODISCARD bool nft_channel_send_command(struct nft_channel *channel, const struct nft_command *command,
-                                        uint64_t timer_end_ns);
+[[nodiscard]] bool nft_channel_send_command(struct nft_channel *channel, const struct nft_command *command,
+                                            uint64_t timer_end_ns);
 
 /* Counts how many of the two main tables, or of the two spare tables, currently let the packets of VIPs pass.
  * Returns 0 to 2, or a negative errno. */
-NODISCARD int nft_channel_count_tables_passing_traffic(struct nft_channel *channel, enum nft_copy copy);
+[[nodiscard]] int nft_channel_count_tables_passing_traffic(struct nft_channel *channel, enum nft_copy copy);
 
 /* Returns whether a table has the element of NFT_SET_DROPPED. If the query fails, the result is false. */
 bool nft_channel_has_dropped_packets(const struct nft_channel *channel);

@@ -893,7 +893,7 @@ static int run_self_test(struct nft_fence *fence)
 
     for (int i = 0; i < SELF_TEST_TRIES && err == -EPROTO; i++) {
         err = verify_tables_enforce_lease(fence, clock_ns(CLOCK_BOOTTIME) + SELF_TEST_LEASE_NS,
-                                          LENGTH(FAMILIES));
+                                          countof(FAMILIES));
     }
     if (err == -EPROTO) {
         return fence_set_error(err,

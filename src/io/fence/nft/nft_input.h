@@ -12,8 +12,8 @@
  * Replaces the table without a gap, or deletes it if there are no addresses. TCP to `probed_port` passes. On
  * Linux 5.13 and later, the table ends with the socket. Returns 0 or a negative errno.
  */
-NODISCARD int nft_input_replace(struct nl_sock *sock, const struct addr *addresses, size_t n_addresses,
-                                uint16_t probed_port);
+[[nodiscard]] int nft_input_replace(struct nl_sock *sock, const struct addr *addresses, size_t n_addresses,
+                                    uint16_t probed_port);
 
 /* Deletes the table that a killed daemon has left, if there is one. */
 void nft_input_delete_leftover(void);

@@ -30,7 +30,7 @@ static const struct slice_size SLICE_SIZES[] = {
     {SLICE_67MS_NS, 32 * SLICE_67MS_NS},
     {SLICE_1S_NS, 32 * SLICE_1S_NS},
 };
-_Static_assert(LENGTH(SLICE_SIZES) == NFT_SLICE_SIZES_N, "every size has a definition");
+static_assert(countof(SLICE_SIZES) == NFT_SLICE_SIZES_N, "every size has a definition");
 
 uint64_t nft_get_time_slice_length_ns(int size)
 {
@@ -64,9 +64,9 @@ uint64_t nft_get_timeout_ms(int number)
     /* These are the powers of the eighth root of 2, in thousandths. */
     static const uint64_t FACTORS[] = {1000, 1091, 1189, 1297, 1414, 1542, 1682, 1834};
     size_t index = (size_t)number - 1;
-    uint64_t base_ms = (uint64_t)SHORTEST_TIMEOUT_MS << (index / LENGTH(FACTORS));
+    uint64_t base_ms = (uint64_t)SHORTEST_TIMEOUT_MS << (index / countof(FACTORS));
 
-    return base_ms * FACTORS[index % LENGTH(FACTORS)] / 1000;
+    return base_ms * FACTORS[index % countof(FACTORS)] / 1000;
 }
 
 int nft_choose_lease_timeout(uint64_t remaining_ns)

@@ -18,19 +18,19 @@
 
 /* Opens a non-blocking socket. If `inherited_fd` is not -1, the result is a duplicate of that socket, and so
  * owns the same tables. Returns 0 or a negative errno. */
-NODISCARD int nft_open_socket(int inherited_fd, struct nl_sock **ret);
+[[nodiscard]] int nft_open_socket(int inherited_fd, struct nl_sock **ret);
 
 /* ------------------------------------------------------------------ queries */
 
 /* Calls `each` for every table of the network namespace. Returns 0, NLSOCK_INTERRUPTED or a negative errno.
  */
-NODISCARD int nft_list_tables(struct nl_sock *sock, void (*each)(void *ud, const struct nft_table *table),
-                              void *ud);
+[[nodiscard]] int nft_list_tables(struct nl_sock *sock, void (*each)(void *ud, const struct nft_table *table),
+                                  void *ud);
 
 /* Looks for an element of four bytes in a set. Returns 0, -ENOENT if the element, the set or the table is
  * missing, or another negative errno. */
-NODISCARD int nft_find_element(struct nl_sock *sock, const struct nft_table *table, const char *set,
-                               uint32_t key);
+[[nodiscard]] int nft_find_element(struct nl_sock *sock, const struct nft_table *table, const char *set,
+                                   uint32_t key);
 
 /* ------------------------------------------------------------------ a transaction on one table */
 
@@ -42,7 +42,7 @@ struct nft_batch;
 struct nft_batch *nft_begin_transaction(const struct nft_table *table);
 
 /* Executes the transaction, completely or not at all, and frees it. Returns 0 or a negative errno. */
-NODISCARD int nft_commit_transaction(struct nft_batch *batch, struct nl_sock *sock);
+[[nodiscard]] int nft_commit_transaction(struct nft_batch *batch, struct nl_sock *sock);
 
 void nft_add_table(struct nft_batch *batch, uint32_t flags);
 void nft_delete_table(struct nft_batch *batch);

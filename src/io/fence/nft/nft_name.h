@@ -31,10 +31,10 @@ struct nft_table nft_make_table_name(uint8_t family, uint32_t run, enum nft_copy
 
 /* Returns whether the table's name is one that nft_make_table_name() makes. If so, it also gets the random
  * number of the daemon process, and whether the table is the main or the spare one. */
-NODISCARD bool nft_parse_fence_table_name(const struct nft_table *table, uint32_t *ret_run,
-                                          enum nft_copy *ret_copy);
+[[nodiscard]] bool nft_parse_fence_table_name(const struct nft_table *table, uint32_t *ret_run,
+                                              enum nft_copy *ret_copy);
 
 /* Parses NFT_MSG_NEWTABLE. Returns false for another message, and for a name that does not fit. */
-NODISCARD bool nft_parse_table(const struct nlmsghdr *message, struct nft_table *ret);
+[[nodiscard]] bool nft_parse_table(const struct nlmsghdr *message, struct nft_table *ret);
 
 #endif

@@ -20,8 +20,8 @@ struct nft_nat_exemption
 
 /* Replaces both tables by ones for these `n` IPv4 addresses, or deletes them if `n` is 0. This function may
  * wait for the lock of nftables. Returns 0 or -errno. */
-NODISCARD int nft_nat_exemption_set_vips(struct nft_nat_exemption *exemption, const struct addr *vips,
-                                         unsigned n);
+[[nodiscard]] int nft_nat_exemption_set_vips(struct nft_nat_exemption *exemption, const struct addr *vips,
+                                             unsigned n);
 
 /* Deletes both tables, if this process has added them. */
 void nft_nat_exemption_close(struct nft_nat_exemption *exemption);

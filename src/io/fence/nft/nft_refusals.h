@@ -27,8 +27,8 @@ struct nft_refusals
 
 /* Replaces the addresses, and deletes the table if there are none. The call may block. Returns 0, or a
  * negative errno after which there is no table. */
-NODISCARD int nft_refusals_set_addresses(struct nft_refusals *refusals,
-                                         const struct nft_refusals_address *addrs, unsigned n);
+[[nodiscard]] int nft_refusals_set_addresses(struct nft_refusals *refusals,
+                                             const struct nft_refusals_address *addrs, unsigned n);
 
 /* Deletes the table, if there is one. */
 void nft_refusals_close(struct nft_refusals *refusals);

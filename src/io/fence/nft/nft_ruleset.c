@@ -95,11 +95,11 @@ static const struct set_definition SETS[] = {
     [NFT_SET_REPLIES6] = {"replies6", TYPE_WITH_TWO_PORTS(TYPE_IPV6, TYPE_IPV6), 2 * (IPV6_SIZE + PART_SIZE),
                           IN_INET, REPLIES_MAX},
 };
-_Static_assert(LENGTH(SETS) == NFT_SETS_N, "every set has a definition");
-_Static_assert(NFT_SET_TIMER - NFT_SET_SLICES == NFT_SLICE_SIZES_N, "every size of slices has a set");
-_Static_assert(NFT_SLICES_PER_RENEWAL <= SLICES_PER_COMMAND, "a renewal is one command");
-_Static_assert(PORT_BLOCKS_PER_COMMAND *(IPV6_SIZE + 3 * PART_SIZE) <= NFT_COMMAND_KEY_BYTES, "the keys fit");
-_Static_assert(NFT_COMMAND_OFFSET + sizeof(struct nft_command) <= UINT8_MAX, "every key can be loaded");
+static_assert(countof(SETS) == NFT_SETS_N, "every set has a definition");
+static_assert(NFT_SET_TIMER - NFT_SET_SLICES == NFT_SLICE_SIZES_N, "every size of slices has a set");
+static_assert(NFT_SLICES_PER_RENEWAL <= SLICES_PER_COMMAND, "a renewal is one command");
+static_assert(PORT_BLOCKS_PER_COMMAND * (IPV6_SIZE + 3 * PART_SIZE) <= NFT_COMMAND_KEY_BYTES, "the keys fit");
+static_assert(NFT_COMMAND_OFFSET + sizeof(struct nft_command) <= UINT8_MAX, "every key can be loaded");
 
 /* Describes where a packet has the addresses that are looked up in a set of VIPs. */
 struct address_kind

@@ -92,7 +92,7 @@ bool nft_family_has_set(uint8_t family, enum nft_set set);
 /* Creates a table with all its rules. Its sets are empty, so it lets every packet pass. `flags` are those of
  * NFTA_TABLE_FLAGS. A main table without NFT_TABLE_PERSIST needs a spare table. Returns 0 or a negative
  * errno. */
-NODISCARD int nft_create_table(struct nl_sock *sock, uint8_t family, uint32_t run, enum nft_copy copy,
-                               uint32_t flags);
+[[nodiscard]] int nft_create_table(struct nl_sock *sock, uint8_t family, uint32_t run, enum nft_copy copy,
+                                   uint32_t flags);
 
 #endif

@@ -16,7 +16,7 @@
 constexpr unsigned ORDER_PORTS_SHIFT = 32;
 constexpr unsigned ORDER_CHECKS_SHIFT = 48;
 constexpr uint64_t ORDER_CROWDED = UINT64_C(1) << 63;
-_Static_assert((CHECKS_MAX + 1) * UINT16_MAX < UINT32_MAX >> ORDER_PREFERENCE_SHIFT, "every preference fits");
+static_assert((CHECKS_MAX + 1) * UINT16_MAX < UINT32_MAX >> ORDER_PREFERENCE_SHIFT, "every preference fits");
 static_assert(LEARNT_PORTS_TOTAL_MAX <= UINT16_MAX, "the number of a group's failing ports fits");
 
 /* ---------------------------------------------------------------- The governed VIPs */
