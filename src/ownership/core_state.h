@@ -127,7 +127,7 @@ struct dry_run
     bool is_running;
 };
 
-/* The stages of a stateless VIP on this node (stateless/link_rule.c). */
+/* The stages of a stateless VIP on this node (stateless/stateless_rule.c). */
 enum link_stage
 {
     LINK_IDLE,     /* The cluster attends to the VIP, or this node is no candidate. */
@@ -193,7 +193,7 @@ struct link_order
     uint64_t crowded_nodes; /* These own a VIP that it must be apart from. */
 };
 
-/* The beacons of one link (stateless/link_requests.c). */
+/* The beacons of one link (stateless/stateless_requests.c). */
 struct link_sender
 {
     time_ns sent_at;
@@ -206,7 +206,7 @@ struct link_sender
     uint16_t target;
 };
 
-/* The echo requests for the VIPs of one holder (stateless/link_requests.c). */
+/* The echo requests for the VIPs of one holder (stateless/stateless_requests.c). */
 struct link_prober
 {
     bool is_wanted; /* by the running scan */
@@ -534,7 +534,7 @@ struct core
         time_ns inherited_lease_end; /* from roll_call_inherit_lease() */
     } roll_call;
 
-    struct /* stateless/link_scope.c, link_scan.c and link_decision.c */
+    struct /* stateless/stateless_scope.c, stateless_scan.c and stateless_decision.c */
     {
         uint64_t governed[BIT_WORDS]; /* the VIP slots that the link may decide */
         uint64_t early[BIT_WORDS];    /* those that may fail over before their owner's lease ends */
@@ -566,7 +566,7 @@ struct core
         struct link_order orders[VIPS_MAX];
     } link;
 
-    struct /* stateless/link_reports.c */
+    struct /* stateless/stateless_reports.c */
     {
         uint64_t held[NODES_MAX][BIT_WORDS];  /* the pages of each other node's report, put together */
         uint64_t unfit[NODES_MAX][BIT_WORDS]; /* likewise, and also for this node */
@@ -586,7 +586,7 @@ struct core
         time_ns next_at; /* when the next repeat is due, or 0 */
     } link_repeats;
 
-    struct /* stateless/link_requests.c */
+    struct /* stateless/stateless_requests.c */
     {
         struct link_sender senders[LINKS_MAX];     /* by the index in agent.report */
         struct link_prober probers[NODES_MAX + 1]; /* by the holder's slot; the last one is for unknown holders */

@@ -94,7 +94,7 @@ struct slot_set
     uint8_t bytes[SLOT_SET_BYTES];
 };
 
-/* One page of what a node says about the stateless VIPs (holder/stateless/link_reports.c). */
+/* One page of what a node says about the stateless VIPs (holder/stateless/stateless_reports.c). */
 struct stateless_report
 {
     uint8_t page;              /* The sets begin with the slot `page * SLOT_SET_SLOTS`. */

@@ -18,7 +18,7 @@ struct link
     uint8_t out; /* likewise: the host's default route leads there */
     uint8_t mac[MAC_SIZE]; /* zero where it has none: what it sends is no foreign host's */
     bool answered;    /* since format 3, both where VIPs could be: somebody answers this node there; neither: it is not known yet */
-    bool is_flapping; /* The interface has gone down again and again of late (daemon/vip/link_flaps.h). */
+    bool is_flapping; /* The interface has gone down again and again of late (daemon/vip/interface_flaps.h). */
     int64_t alone_ms; /* Unix: since when it is known that nobody in a subnet of VIPs answers this node there; 0 = it is not so */
     uint8_t n_prefixes;
     struct prefix prefixes[LINK_PREFIXES_MAX]; /* of its own addresses, VIPs left out */

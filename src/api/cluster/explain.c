@@ -14,7 +14,7 @@
 #include "api/request/argument.h"
 #include "api/request/attribute.h"
 #include "api/request/call.h"
-#include "api/request/link_holder.h"
+#include "api/request/stateless_holder.h"
 #include "api/request/object.h"
 #include "api/request/refusal.h"
 #include "api/service/service_explain.h"

@@ -13,7 +13,7 @@
 #include "api/problems/reached.h"
 #include "api/request/attribute.h"
 #include "api/request/call.h"
-#include "api/request/link_holder.h"
+#include "api/request/stateless_holder.h"
 #include "api/request/object.h"
 #include "api/request/vip_cause.h"
 #include "api/vip/check.h"

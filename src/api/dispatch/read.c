@@ -7,7 +7,7 @@
 #include "api/problems/keeping_report.h"
 #include "api/request/argument.h"
 #include "api/request/call.h"
-#include "api/request/link_holder.h"
+#include "api/request/stateless_holder.h"
 #include "api/request/object.h"
 #include "api/request/refusal.h"
 #include "api/vip/readiness_rows.h"

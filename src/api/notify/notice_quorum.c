@@ -4,7 +4,7 @@
 
 #include "api/notify/notice_parts.h"
 #include "api/request/call.h"
-#include "api/request/link_holder.h"
+#include "api/request/stateless_holder.h"
 #include "api/vip/served.h"
 #include "base/buffer.h"
 #include "wire/value.h"

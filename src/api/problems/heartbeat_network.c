@@ -1,7 +1,7 @@
 #include "api/problems/heartbeat_network.h"
 
 #include "api/problems/finding.h"
-#include "table/link_gateway.h"
+#include "table/interface_gateway.h"
 #include "table/lookup.h"
 
 static bool are_all_vips_on_other_links(const struct table *table, int node)

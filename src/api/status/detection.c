@@ -3,7 +3,7 @@
 #include "api/status/detection.h"
 
 #include "api/problems/reached.h"
-#include "api/request/link_holder.h"
+#include "api/request/stateless_holder.h"
 #include "api/service/service.h"
 #include "api/service/service_rows.h"
 #include "api/vip/served.h"

@@ -12,7 +12,7 @@
 #include "api/cluster/timing.h"
 #include "api/request/attribute.h"
 #include "api/request/call.h"
-#include "api/request/link_holder.h"
+#include "api/request/stateless_holder.h"
 #include "api/request/object.h"
 #include "api/request/vip_cause.h"
 #include "api/service/service_status.h"

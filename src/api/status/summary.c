@@ -3,7 +3,7 @@
 #include "api/status/summary.h"
 
 #include "api/problems/own_quorum.h"
-#include "api/request/link_holder.h"
+#include "api/request/stateless_holder.h"
 #include "api/vip/check.h"
 #include "api/vip/served.h"
 

@@ -3,7 +3,7 @@
 #include "api/vip/served.h"
 
 #include "api/events/notice_events.h"
-#include "api/request/link_holder.h"
+#include "api/request/stateless_holder.h"
 #include "api/service/service_report.h"
 #include "api/vip/bgp.h"
 #include "api/vip/clients.h"

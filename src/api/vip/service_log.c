@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "api/request/link_holder.h"
+#include "api/request/stateless_holder.h"
 #include "api/service/service_report.h"
 #include "api/vip/served.h"
 #include "table/history.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "table/link_gateway.h"
+#include "table/interface_gateway.h"
 #include "io/net/sockaddr.h"
 
 #define RETRY_MS 5000

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "daemon/timer.h"
-#include "table/link_gateway.h"
+#include "table/interface_gateway.h"
 
 #define TRIAL_ROUNDS 3
 #define PAUSE_MS 10000

@@ -5,7 +5,7 @@
 #include "daemon/vip/member_mac.h"
 #include "daemon/vip/probe_source.h"
 #include "table/arp_limit.h"
-#include "table/link_gateway.h"
+#include "table/interface_gateway.h"
 #include "table/lookup.h"
 #include "table/vip/stateless.h"
 

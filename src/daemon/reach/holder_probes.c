@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "ownership/holder/stateless/link_decision.h"
+#include "ownership/holder/stateless/stateless_decision.h"
 
 constexpr unsigned TIMEOUT_MS = 500;
 

@@ -17,7 +17,7 @@ constexpr uint64_t TICK_EARLY_MAX_MS = REACH_TICK_MS / 4;
 struct prober
 {
     const struct packet_fence *fence;
-    struct link_check *links;
+    struct interface_check *links;
     struct self_check *self_check;
     struct vip_probes *vips;
     struct isolation isolation;
@@ -37,7 +37,7 @@ static void run_tick(void *ud)
     }
     round->tick++;
     round->self = self;
-    link_check_poll(prober->links);
+    interface_check_poll(prober->links);
     self_check_poll(prober->self_check);
     vip_probes_poll(prober->vips);
     if (round->n_results > 0) {
@@ -66,7 +66,7 @@ void prober_tick_if_due(struct prober *prober)
 void prober_handle_message(struct prober *prober, const struct arp_nd *message, const char *dev)
 {
     if (prober->round.tick > 0) {
-        link_check_handle_message(prober->links, message, dev);
+        interface_check_handle_message(prober->links, message, dev);
         self_check_handle_message(prober->self_check, message);
         vip_probes_handle_message(prober->vips, message);
     }
@@ -93,7 +93,7 @@ struct prober *prober_new(const struct context *context, struct probe_engine *en
     prober->round.engine = engine;
     prober->round.conflict = conflict;
     prober->round.own_report = own_report;
-    prober->links = link_check_new(&prober->round);
+    prober->links = interface_check_new(&prober->round);
     prober->self_check = self_check_new(&prober->round, prober->links);
     prober->vips = vip_probes_new(&prober->round, prober->links);
     timer_init(&prober->timer, context, prober);
@@ -104,7 +104,7 @@ void prober_free(struct prober *prober)
 {
     vip_probes_free(prober->vips);
     self_check_free(prober->self_check);
-    link_check_free(prober->links);
+    interface_check_free(prober->links);
     free(prober);
 }
 
@@ -120,5 +120,5 @@ bool prober_open(struct prober *prober)
 void prober_close(struct prober *prober)
 {
     timer_stop(&prober->timer);
-    link_check_close(prober->links);
+    interface_check_close(prober->links);
 }

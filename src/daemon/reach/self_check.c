@@ -61,7 +61,7 @@ struct gateway_state
 struct self_check
 {
     struct reach_round *round;
-    const struct link_check *links;
+    const struct interface_check *links;
     struct echo sockets[2]; /* They are read once in a tick, so that no stranger can wake the event loop. */
     int last_vip;
     struct gateway_state gateways[GATEWAYS_TRACKED];
@@ -70,7 +70,7 @@ struct self_check
     struct own_vip_state vips[VIPS_MAX];
 };
 
-struct self_check *self_check_new(struct reach_round *round, const struct link_check *links)
+struct self_check *self_check_new(struct reach_round *round, const struct interface_check *links)
 {
     struct self_check *check = daemon_alloc(sizeof *check);
 
@@ -233,7 +233,7 @@ static enum reach find_reply_fault(struct self_check *check, const struct addr *
     if (!host_accepts_packet(context, dev, prober, vip, true)) {
         return REACH_DROPPED;
     }
-    if (link_check_is_alone(check->links, probe_link)) {
+    if (interface_check_is_alone(check->links, probe_link)) {
         return REACH_ALONE;
     }
     if (!host_has_route(vip, host_get_sample_remote_address(vip))) {

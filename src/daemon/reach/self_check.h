@@ -4,11 +4,11 @@
 /* Looks for reasons why the VIPs that this node holds could not reply: a missing route, a sysctl, a
  * firewall, a gateway that does not answer ARP or ND, or routers that reject a BGP route. */
 
-#include "daemon/reach/link_check.h"
+#include "daemon/reach/interface_check.h"
 
 struct self_check;
 
-struct self_check *self_check_new(struct reach_round *round, const struct link_check *links);
+struct self_check *self_check_new(struct reach_round *round, const struct interface_check *links);
 void self_check_free(struct self_check *check);
 
 /* Opens the sockets for the retried echo requests of other nodes. Returns 0 if one is open, or -errno. */

@@ -62,7 +62,7 @@ struct owner_failure
 struct vip_probes
 {
     struct reach_round *round;
-    struct link_check *links;
+    struct interface_check *links;
     struct arp_check check;
     uint64_t table_changed;
     int last_echoed[2]; /* by whether the VIP is urgent */
@@ -75,7 +75,7 @@ struct vip_probes
     struct probe_state vips[VIPS_MAX];
 };
 
-struct vip_probes *vip_probes_new(struct reach_round *round, struct link_check *links)
+struct vip_probes *vip_probes_new(struct reach_round *round, struct interface_check *links)
 {
     struct vip_probes *probes = daemon_alloc(sizeof *probes);
 
@@ -175,7 +175,7 @@ static void report_silence(struct vip_probes *probes, const struct probed_vip *v
     const struct probe_state *state = &probes->vips[vip->slot];
     enum resolution resolution = get_resolution(probes, vip, state->passes_echoes);
     const struct silence silence = {
-        .others = link_check_has_reply_since(probes->links, vip->link, state->doubt_tick),
+        .others = interface_check_has_reply_since(probes->links, vip->link, state->doubt_tick),
         .own = state->owner_replies,
         .answered = state->has_replied && !can_check(probes->round, vip),
         .unfound = resolution == RESOLUTION_BLOCKED || resolution == RESOLUTION_LOST,
@@ -219,7 +219,7 @@ static void on_syn_result(const struct probe_request *request, enum probe_result
     }
     state->syn = SYN_ANSWERED;
     state->check_tick = probes->round->tick + REACH_INTERVAL_TICKS;
-    link_check_record_reply(probes->links, vip.link);
+    interface_check_record_reply(probes->links, vip.link);
     report_answer(probes, &vip);
 }
 
@@ -271,7 +271,7 @@ static void handle_echo_reply(struct vip_probes *probes, const struct probed_vip
     state->syn = SYN_UNKNOWN;
     state->has_replied = true;
     state->passes_echoes = true;
-    link_check_record_reply(probes->links, vip->link);
+    interface_check_record_reply(probes->links, vip->link);
 
     /* Clients reach the VIP only if they can resolve it too. */
     enum resolution resolution = get_resolution(probes, vip, false);

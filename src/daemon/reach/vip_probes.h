@@ -3,11 +3,11 @@
 
 /* Probes the VIPs of other nodes, and decides what their silence means (docs/design/reachability.md). */
 
-#include "daemon/reach/link_check.h"
+#include "daemon/reach/interface_check.h"
 
 struct vip_probes;
 
-struct vip_probes *vip_probes_new(struct reach_round *round, struct link_check *links);
+struct vip_probes *vip_probes_new(struct reach_round *round, struct interface_check *links);
 void vip_probes_free(struct vip_probes *probes);
 
 /* Sends the probes that are due in this tick. */

@@ -20,7 +20,7 @@
 #include "io/net/watch.h"
 #include "io/process/pages.h"
 #include "table/arp_limit.h"
-#include "table/link_gateway.h"
+#include "table/interface_gateway.h"
 #include "table/vip/vmac.h"
 #include "table/zone.h"
 #include "wire/heartbeat.h"

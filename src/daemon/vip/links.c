@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "daemon/timer.h"
-#include "daemon/vip/link_flaps.h"
+#include "daemon/vip/interface_flaps.h"
 #include "io/net/interfaces.h"
 #include "placement/plan.h"
 #include "table/vip/track.h"
@@ -31,7 +31,7 @@ struct links
     uint64_t cluster_link_down_ms;
     struct lost_subnet lost[LOST_SUBNETS_MAX];
     int n_lost;
-    struct link_flaps flaps;
+    struct interface_flaps flaps;
 };
 
 /* Returns the interface with that name in this node's previous health report, or NULL. */
@@ -378,9 +378,9 @@ static uint64_t mark_flapping_links(struct links *links, struct report *report)
     FOR_FIRST(link, report->links, report->n_links) {
         const struct link *previous = find_previous_link(links, link->name);
         if (previous && previous->up && !link->up) {
-            link_flaps_count_drop(&links->flaps, rule, link->name, now_ms);
+            interface_flaps_count_drop(&links->flaps, rule, link->name, now_ms);
         }
-        uint64_t hold_down_ms = link_flaps_get_hold_down_ms(&links->flaps, rule, link->name, now_ms);
+        uint64_t hold_down_ms = interface_flaps_get_hold_down_ms(&links->flaps, rule, link->name, now_ms);
         link->is_flapping = hold_down_ms > 0;
         if (link->is_flapping) {
             delay_ms = MIN(delay_ms, hold_down_ms);

@@ -7,7 +7,7 @@
 #include <linux/ip.h>
 
 #include "io/net/device.h"
-#include "io/net/link_config.h"
+#include "io/net/interface_config.h"
 
 #define PROMOTE_SECONDARIES "promote_secondaries"
 #define NS_PER_MS 1000000

@@ -13,7 +13,7 @@
 #include <linux/ip.h>
 
 #include "io/net/device.h"
-#include "io/net/link_config.h"
+#include "io/net/interface_config.h"
 #include "io/net/netlink_private.h"
 #include "io/net/nlsock.h"
 

@@ -1,9 +1,9 @@
 /* Heartbeats: when the next one goes out, to whom, and what it says. */
 
 #include "ownership/beat/beat_private.h"
-#include "ownership/holder/stateless/link_decision.h"
+#include "ownership/holder/stateless/stateless_decision.h"
 #include "ownership/holder/stateless/link_repeats.h"
-#include "ownership/holder/stateless/link_reports.h"
+#include "ownership/holder/stateless/stateless_reports.h"
 #include "ownership/holder/second_holders.h"
 #include "ownership/holder/release.h"
 #include "ownership/lease/acking_standbys.h"

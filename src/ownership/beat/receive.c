@@ -1,7 +1,7 @@
 /* Passes another node's heartbeat to each part of the core that has a use for it. */
 
 #include "ownership/beat/beat_private.h"
-#include "ownership/holder/stateless/link_reports.h"
+#include "ownership/holder/stateless/stateless_reports.h"
 #include "ownership/holder/roll_call.h"
 #include "ownership/holder/second_holders.h"
 #include "ownership/lease/epoch.h"

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "ownership/holder/holder_private.h"
-#include "ownership/holder/stateless/link_decision.h"
+#include "ownership/holder/stateless/stateless_decision.h"
 #include "ownership/holder/release.h"
 #include "ownership/holder/rival.h"
 #include "ownership/holder/roll_call.h"

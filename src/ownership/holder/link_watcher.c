@@ -7,7 +7,7 @@
 #include "ownership/holder/link_probes.h"
 #include "ownership/holder/rival.h"
 #include "ownership/holder/rival_sample.h"
-#include "ownership/holder/stateless/link_sightings.h"
+#include "ownership/holder/stateless/stateless_sightings.h"
 #include "ownership/holder/successor.h"
 #include "table/vip/vmac.h"
 

@@ -1,7 +1,7 @@
 /* The right to hold a VIP (N2), by the table, the lease and what other hosts claim. */
 
 #include "ownership/holder/holder_private.h"
-#include "ownership/holder/stateless/link_decision.h"
+#include "ownership/holder/stateless/stateless_decision.h"
 #include "ownership/holder/release.h"
 #include "ownership/holder/roll_call.h"
 

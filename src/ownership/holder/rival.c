@@ -6,7 +6,7 @@
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/link_probes.h"
 #include "ownership/holder/roll_call.h"
-#include "ownership/holder/stateless/link_scan.h"
+#include "ownership/holder/stateless/stateless_scan.h"
 
 /* A failover in the rival's branch must not look like its end, so two probes in a row must get no reply. */
 #define RIVAL_SILENCE_NS (2 * PROBE_REPEAT_NS)

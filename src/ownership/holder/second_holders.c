@@ -4,7 +4,7 @@
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/hook_repeat.h"
-#include "ownership/holder/stateless/link_reports.h"
+#include "ownership/holder/stateless/stateless_reports.h"
 
 #define ACTIONS_PER_STEP_MAX 64
 #define ABSENCE_MAX_NS (5000 * MS) /* No connections are kept across a longer absence. */

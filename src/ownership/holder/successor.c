@@ -3,8 +3,8 @@
 #include "ownership/holder/successor.h"
 
 #include "ownership/holder/holder_private.h"
-#include "ownership/holder/stateless/link_attendance.h"
-#include "ownership/holder/stateless/link_reports.h"
+#include "ownership/holder/stateless/stateless_attendance.h"
+#include "ownership/holder/stateless/stateless_reports.h"
 #include "table/vip/last_resort.h"
 #include "table/vip/stateless.h"
 #include "table/vip/vip_texts.h"

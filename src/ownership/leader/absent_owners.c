@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "ownership/holder/stateless/link_reports.h"
+#include "ownership/holder/stateless/stateless_reports.h"
 #include "ownership/leader/leader_private.h"
 
 static uint64_t find_absent_owners(const struct core *core, time_ns now)

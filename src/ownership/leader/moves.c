@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "ownership/holder/stateless/link_attendance.h"
-#include "ownership/holder/stateless/link_reports.h"
+#include "ownership/holder/stateless/stateless_attendance.h"
+#include "ownership/holder/stateless/stateless_reports.h"
 #include "ownership/leader/leader_private.h"
 #include "ownership/leader/move_pace.h"
 #include "table/vip/stateless.h"

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
-#include "ownership/holder/stateless/link_decision.h"
+#include "ownership/holder/stateless/stateless_decision.h"
 #include "table/timing.h"
 
 #define VIP 0

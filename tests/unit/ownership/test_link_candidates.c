@@ -1,5 +1,5 @@
-/* Tests which nodes may serve a stateless VIP without a quorum, and in which order (link_scan.c,
- * link_scope.c). */
+/* Tests which nodes may serve a stateless VIP without a quorum, and in which order (stateless_scan.c,
+ * stateless_scope.c). */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,9 +10,9 @@
 
 #include "base/buffer.h"
 #include "core_bed.h"
-#include "ownership/holder/stateless/link_decision.h"
-#include "ownership/holder/stateless/link_reports.h"
-#include "ownership/holder/stateless/link_scope.h"
+#include "ownership/holder/stateless/stateless_decision.h"
+#include "ownership/holder/stateless/stateless_reports.h"
+#include "ownership/holder/stateless/stateless_scope.h"
 #include "table/vip/vip_texts.h"
 
 #define NODE_A 0 /* The core under test is this node's. */

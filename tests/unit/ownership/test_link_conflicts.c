@@ -1,5 +1,5 @@
 /*
- * Tests that a stateless VIP is announced after two holders have met (link_scan.c). Some clients have
+ * Tests that a stateless VIP is announced after two holders have met (stateless_scan.c). Some clients have
  * cached the MAC address of the node that gives way.
  */
 

@@ -1,5 +1,5 @@
 /* Tests who gets a stateless VIP when its leased owner meets a node that serves it without a quorum
- * (link_decision.c, link_scan.c, moves.c). */
+ * (stateless_decision.c, stateless_scan.c, moves.c). */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "core_bed.h"
-#include "ownership/holder/stateless/link_decision.h"
+#include "ownership/holder/stateless/stateless_decision.h"
 #include "table/vip/stateless.h"
 
 #define VIP 0

@@ -1,4 +1,4 @@
-/* Tests the rule for stateless VIPs with a table of cases (link_rule.c). */
+/* Tests the rule for stateless VIPs with a table of cases (stateless_rule.c). */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "ownership/holder/stateless/link_rule.h"
+#include "ownership/holder/stateless/stateless_rule.h"
 
 /* Unless a case says otherwise, this node is fit, and the VIP is unattended. */
 #define SEEKING .stage = LINK_SEEKING

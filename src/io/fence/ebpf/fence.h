@@ -51,7 +51,7 @@ int fence_close(struct fence *fence, bool remove);
 /* Returns whether the fence uses tc filters, and thus a qdisc, because the kernel has no tcx hook. */
 bool fence_uses_filters(const struct fence *fence);
 
-/* Tries to leave an interface without the fence, and removes the filters from one that has become a guest's port (link_need.h). Returns true if the
+/* Tries to leave an interface without the fence, and removes the filters from one that has become a guest's port (interface_need.h). Returns true if the
  * interface neither needs nor has a fence or, with `is_starting`, if it can wait. Otherwise the caller must attach the fence. */
 bool fence_try_exempt(const struct fence *fence, const char *dev, bool is_starting);
 

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "io/fence/ebpf/link_need.h"
+#include "io/fence/ebpf/interface_need.h"
 #include "io/fence/ebpf/private.h"
 #include "io/fence/ebpf/tcx_record.h"
 

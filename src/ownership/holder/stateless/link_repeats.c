@@ -3,9 +3,9 @@
 #include "ownership/holder/stateless/link_repeats.h"
 
 #include "ownership/holder/holder_private.h"
-#include "ownership/holder/stateless/link_reports.h"
-#include "ownership/holder/stateless/link_rule.h"
-#include "ownership/holder/stateless/link_scope.h"
+#include "ownership/holder/stateless/stateless_reports.h"
+#include "ownership/holder/stateless/stateless_rule.h"
+#include "ownership/holder/stateless/stateless_scope.h"
 
 void link_repeats_record_change(struct core *core, time_ns now)
 {

@@ -1,6 +1,6 @@
-/* Finds the node that serves a stateless VIP without a quorum. See link_holder.h. */
+/* Finds the node that serves a stateless VIP without a quorum. See stateless_holder.h. */
 
-#include "api/request/link_holder.h"
+#include "api/request/stateless_holder.h"
 
 int api_get_link_holder(const struct api_view *view, int slot)
 {

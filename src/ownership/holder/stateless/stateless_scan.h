@@ -1,8 +1,8 @@
-#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_SCAN_H
-#define VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_SCAN_H
+#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_SCAN_H
+#define VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_SCAN_H
 
-/* Gathers the facts about each stateless VIP, lets link_rule.h decide, and carries the decision out. In all
- * functions, `vip` is the slot of a VIP. */
+/* Gathers the facts about each stateless VIP, lets stateless_rule.h decide, and carries the decision out. In
+ * all functions, `vip` is the slot of a VIP. */
 
 #include "ownership/core_state.h"
 

@@ -1,5 +1,5 @@
-#ifndef VIPD_TABLE_LINK_GATEWAY_H
-#define VIPD_TABLE_LINK_GATEWAY_H
+#ifndef VIPD_TABLE_INTERFACE_GATEWAY_H
+#define VIPD_TABLE_INTERFACE_GATEWAY_H
 
 /* Looks up a gateway among those that a node has reported for an interface. */
 

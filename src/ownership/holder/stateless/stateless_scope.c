@@ -1,6 +1,6 @@
-/* Reads from the table what the rule for stateless VIPs needs. See link_scope.h. */
+/* Reads from the table what the rule for stateless VIPs needs. See stateless_scope.h. */
 
-#include "ownership/holder/stateless/link_scope.h"
+#include "ownership/holder/stateless/stateless_scope.h"
 
 #include <string.h>
 

@@ -1,16 +1,17 @@
-/* Runs the rule for stateless VIPs when it has work, and answers questions about it. See link_decision.h. */
+/* Runs the rule for stateless VIPs when it has work, and answers questions about it. See
+ * stateless_decision.h. */
 
-#include "ownership/holder/stateless/link_decision.h"
+#include "ownership/holder/stateless/stateless_decision.h"
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/second_holders.h"
-#include "ownership/holder/stateless/link_attendance.h"
+#include "ownership/holder/stateless/stateless_attendance.h"
 #include "ownership/holder/stateless/link_repeats.h"
-#include "ownership/holder/stateless/link_reports.h"
-#include "ownership/holder/stateless/link_requests.h"
-#include "ownership/holder/stateless/link_scan.h"
-#include "ownership/holder/stateless/link_scope.h"
-#include "ownership/holder/stateless/link_sightings.h"
+#include "ownership/holder/stateless/stateless_reports.h"
+#include "ownership/holder/stateless/stateless_requests.h"
+#include "ownership/holder/stateless/stateless_scan.h"
+#include "ownership/holder/stateless/stateless_scope.h"
+#include "ownership/holder/stateless/stateless_sightings.h"
 #include "table/timing.h"
 
 #define SCAN_INTERVAL_NS (50 * MS)

@@ -1,5 +1,5 @@
-#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_REQUESTS_H
-#define VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_REQUESTS_H
+#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_REQUESTS_H
+#define VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_REQUESTS_H
 
 /* Sends beacons and echo requests for the stateless VIPs. During a scan, each VIP says what it needs. One
  * beacon then serves all VIPs of a link, and one echo request all VIPs of a holder. In all functions, `vip`

@@ -1,5 +1,5 @@
-#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_REPORTS_H
-#define VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_REPORTS_H
+#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_REPORTS_H
+#define VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_REPORTS_H
 
 /* A report says which stateless VIPs a node holds, and which it cannot serve. This module writes this node's
  * report, and keeps those that heartbeats bring. In all functions, `vip` is the slot of a VIP. */

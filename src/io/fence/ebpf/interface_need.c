@@ -1,6 +1,6 @@
-/* Decides whether an interface needs the eBPF packet fence. See link_need.h. */
+/* Decides whether an interface needs the eBPF packet fence. See interface_need.h. */
 
-#include "io/fence/ebpf/link_need.h"
+#include "io/fence/ebpf/interface_need.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
-#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_SCOPE_H
-#define VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_SCOPE_H
+#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_SCOPE_H
+#define VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_SCOPE_H
 
 /* Derives from the table which VIPs the rule governs, which of them may fail over before their owner's lease
  * ends, and their order of succession. All nodes with the same table come to the same result. */

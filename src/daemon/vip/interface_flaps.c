@@ -1,13 +1,13 @@
-/* Counts the drops of this node's interfaces. See link_flaps.h. */
+/* Counts the drops of this node's interfaces. See interface_flaps.h. */
 
-#include "daemon/vip/link_flaps.h"
+#include "daemon/vip/interface_flaps.h"
 
 #include "base/base.h"
 #include "base/buffer.h"
 
 /* Returns the interface's entry. If there is no room for a new one, it replaces the one that was used longest
  * ago. */
-static struct link_drops *find_or_add_drops(struct link_flaps *flaps, const char *dev)
+static struct link_drops *find_or_add_drops(struct interface_flaps *flaps, const char *dev)
 {
     struct link_drops *entry = &flaps->links[0];
 
@@ -28,7 +28,8 @@ static struct link_drops *find_or_add_drops(struct link_flaps *flaps, const char
     return entry;
 }
 
-void link_flaps_count_drop(struct link_flaps *flaps, struct backoff rule, const char *dev, uint64_t now_ms)
+void interface_flaps_count_drop(struct interface_flaps *flaps, struct backoff rule, const char *dev,
+                                uint64_t now_ms)
 {
     struct link_drops *drops = find_or_add_drops(flaps, dev);
 
@@ -36,8 +37,8 @@ void link_flaps_count_drop(struct link_flaps *flaps, struct backoff rule, const 
     drops->last_ms = now_ms;
 }
 
-uint64_t link_flaps_get_hold_down_ms(const struct link_flaps *flaps, struct backoff rule, const char *dev,
-                                     uint64_t now_ms)
+uint64_t interface_flaps_get_hold_down_ms(const struct interface_flaps *flaps, struct backoff rule,
+                                          const char *dev, uint64_t now_ms)
 {
     FOR_FIRST(drops, flaps->links, flaps->n_links) {
         if (streq(drops->dev, dev)) {

@@ -1,5 +1,5 @@
-#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_SIGHTINGS_H
-#define VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_SIGHTINGS_H
+#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_SIGHTINGS_H
+#define VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_SIGHTINGS_H
 
 /* Records what frames on a stateless VIP's link show about its holder, and finds that holder. In all
  * functions, `vip` is the slot of a VIP. */

@@ -1,5 +1,5 @@
-#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_DECISION_H
-#define VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_DECISION_H
+#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_DECISION_H
+#define VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_DECISION_H
 
 /* If the cluster cannot give a stateless VIP a holder, and nobody answers for the VIP on its link, this node
  * may take it (rules S1 to S3, and docs/design/stateless.md). That decision writes no log entry, and affects

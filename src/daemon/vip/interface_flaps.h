@@ -1,5 +1,5 @@
-#ifndef VIPD_DAEMON_VIP_LINK_FLAPS_H
-#define VIPD_DAEMON_VIP_LINK_FLAPS_H
+#ifndef VIPD_DAEMON_VIP_INTERFACE_FLAPS_H
+#define VIPD_DAEMON_VIP_INTERFACE_FLAPS_H
 
 /* Finds this node's flapping interfaces, which go down again and again (docs/design/placement.md). The node
  * must count their drops itself, because it cannot report a drop of the interface that leads to the leader.
@@ -17,17 +17,18 @@ struct link_drops
 };
 
 /* A zeroed struct has no drops. */
-struct link_flaps
+struct interface_flaps
 {
     unsigned n_links;
     struct link_drops links[LINK_NAMES_MAX];
 };
 
 /* Records that the interface has gone down. */
-void link_flaps_count_drop(struct link_flaps *flaps, struct backoff rule, const char *dev, uint64_t now_ms);
+void interface_flaps_count_drop(struct interface_flaps *flaps, struct backoff rule, const char *dev,
+                                uint64_t now_ms);
 
 /* Returns for how many more milliseconds the interface counts as flapping, or 0 if it does not. */
-uint64_t link_flaps_get_hold_down_ms(const struct link_flaps *flaps, struct backoff rule, const char *dev,
-                                     uint64_t now_ms);
+uint64_t interface_flaps_get_hold_down_ms(const struct interface_flaps *flaps, struct backoff rule,
+                                          const char *dev, uint64_t now_ms);
 
 #endif

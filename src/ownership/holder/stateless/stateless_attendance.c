@@ -1,10 +1,10 @@
-/* Finds out whether the cluster gives a stateless VIP a holder. See link_attendance.h. */
+/* Finds out whether the cluster gives a stateless VIP a holder. See stateless_attendance.h. */
 
-#include "ownership/holder/stateless/link_attendance.h"
+#include "ownership/holder/stateless/stateless_attendance.h"
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/rival.h"
-#include "ownership/holder/stateless/link_reports.h"
+#include "ownership/holder/stateless/stateless_reports.h"
 
 /* The leader may fence this node shortly before its lease ends, and the VIPs must be kept by then. The lead
  * is a part of the lease, so that a short lease is still renewed in time. */

@@ -1,15 +1,15 @@
-/* Keeps the evidence that the link gives about stateless VIPs. See link_sightings.h. */
+/* Keeps the evidence that the link gives about stateless VIPs. See stateless_sightings.h. */
 
-#include "ownership/holder/stateless/link_sightings.h"
+#include "ownership/holder/stateless/stateless_sightings.h"
 
 #include <string.h>
 
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
-#include "ownership/holder/stateless/link_reports.h"
-#include "ownership/holder/stateless/link_requests.h"
-#include "ownership/holder/stateless/link_rule.h"
-#include "ownership/holder/stateless/link_scope.h"
+#include "ownership/holder/stateless/stateless_reports.h"
+#include "ownership/holder/stateless/stateless_requests.h"
+#include "ownership/holder/stateless/stateless_rule.h"
+#include "ownership/holder/stateless/stateless_scope.h"
 #include "ownership/holder/successor.h"
 
 /* A later heartbeat of the same node supersedes a frame. */

@@ -1,5 +1,5 @@
-#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_RULE_H
-#define VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_RULE_H
+#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_RULE_H
+#define VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_RULE_H
 
 /* The rule for stateless VIPs, as pure functions (docs/design/stateless.md): a node takes a VIP if it knows
  * of no holder, or only of a less fit one, and every better candidate has had its turn. A holder lets go only

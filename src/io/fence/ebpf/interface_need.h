@@ -1,5 +1,5 @@
-#ifndef VIPD_IO_FENCE_EBPF_LINK_NEED_H
-#define VIPD_IO_FENCE_EBPF_LINK_NEED_H
+#ifndef VIPD_IO_FENCE_EBPF_INTERFACE_NEED_H
+#define VIPD_IO_FENCE_EBPF_INTERFACE_NEED_H
 
 /* Decides whether an interface needs the eBPF packet fence (docs/design/fence.md, "Interfaces"). */
 

@@ -1,6 +1,6 @@
-/* Changes the settings of an interface through rtnetlink; see link_config.h. */
+/* Changes the settings of an interface through rtnetlink; see interface_config.h. */
 
-#include "io/net/link_config.h"
+#include "io/net/interface_config.h"
 
 #include <errno.h>
 

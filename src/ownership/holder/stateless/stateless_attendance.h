@@ -1,5 +1,5 @@
-#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_ATTENDANCE_H
-#define VIPD_OWNERSHIP_HOLDER_STATELESS_LINK_ATTENDANCE_H
+#ifndef VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_ATTENDANCE_H
+#define VIPD_OWNERSHIP_HOLDER_STATELESS_STATELESS_ATTENDANCE_H
 
 /* A stateless VIP is attended while the leader and the leases give it a holder. These functions find out
  * whether that is so, and have no state. In all of them, `vip` is the slot of a VIP. */

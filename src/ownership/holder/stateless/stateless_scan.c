@@ -1,17 +1,17 @@
-/* Applies the rule to all stateless VIPs. See link_scan.h. */
+/* Applies the rule to all stateless VIPs. See stateless_scan.h. */
 
-#include "ownership/holder/stateless/link_scan.h"
+#include "ownership/holder/stateless/stateless_scan.h"
 
 #include "ownership/holder/conflict_watch.h"
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/rival.h"
 #include "ownership/holder/second_holders.h"
-#include "ownership/holder/stateless/link_attendance.h"
-#include "ownership/holder/stateless/link_reports.h"
-#include "ownership/holder/stateless/link_requests.h"
-#include "ownership/holder/stateless/link_rule.h"
-#include "ownership/holder/stateless/link_scope.h"
-#include "ownership/holder/stateless/link_sightings.h"
+#include "ownership/holder/stateless/stateless_attendance.h"
+#include "ownership/holder/stateless/stateless_reports.h"
+#include "ownership/holder/stateless/stateless_requests.h"
+#include "ownership/holder/stateless/stateless_rule.h"
+#include "ownership/holder/stateless/stateless_scope.h"
+#include "ownership/holder/stateless/stateless_sightings.h"
 
 #define GRACE_NS (500 * MS)      /* The leader gets this long to replace an owner whose lease has ended. */
 #define SECOND_BID_NS (300 * MS) /* Outside an early failover, two bids must be unanswered. */

@@ -1,6 +1,6 @@
-/* Decides which node holds a stateless VIP. See link_rule.h. */
+/* Decides which node holds a stateless VIP. See stateless_rule.h. */
 
-#include "ownership/holder/stateless/link_rule.h"
+#include "ownership/holder/stateless/stateless_rule.h"
 
 #include <assert.h>
 

@@ -1,6 +1,6 @@
-/* Asks nodes, gateways and other hosts in turn until one replies. See link_check.h. */
+/* Asks nodes, gateways and other hosts in turn until one replies. See interface_check.h. */
 
-#include "daemon/reach/link_check.h"
+#include "daemon/reach/interface_check.h"
 
 #include <stdlib.h>
 
@@ -49,7 +49,7 @@ struct link_state
     struct addr hosts[KNOWN_HOSTS_MAX]; /* the last ones that it has seen outside the cluster */
 };
 
-struct link_check
+struct interface_check
 {
     const struct reach_round *round;
     uint64_t table_changed;
@@ -60,22 +60,22 @@ struct link_check
     struct link_state links[LINK_NAMES_MAX];
 };
 
-struct link_check *link_check_new(const struct reach_round *round)
+struct interface_check *interface_check_new(const struct reach_round *round)
 {
-    struct link_check *check = daemon_alloc(sizeof *check);
+    struct interface_check *check = daemon_alloc(sizeof *check);
 
     check->round = round;
     return check;
 }
 
-void link_check_free(struct link_check *check)
+void interface_check_free(struct interface_check *check)
 {
     free(check);
 }
 
 /* ---------------------------------------------------------------- Replies */
 
-void link_check_record_reply(struct link_check *check, int link)
+void interface_check_record_reply(struct interface_check *check, int link)
 {
     struct link_replies *replies = &check->links[link].replies;
 
@@ -84,7 +84,7 @@ void link_check_record_reply(struct link_check *check, int link)
     replies->n_turns = 0;
 }
 
-bool link_check_has_reply_since(const struct link_check *check, int link, uint32_t tick)
+bool interface_check_has_reply_since(const struct interface_check *check, int link, uint32_t tick)
 {
     uint32_t reply_tick = check->links[link].replies.reply_tick;
 
@@ -92,18 +92,18 @@ bool link_check_has_reply_since(const struct link_check *check, int link, uint32
 }
 
 /* The last request may still be answered. */
-bool link_check_is_alone(const struct link_check *check, int link)
+bool interface_check_is_alone(const struct interface_check *check, int link)
 {
     return check->links[link].replies.n_requests > MISSES_FOR_ALONE;
 }
 
 static void on_result(const struct probe_request *request, enum probe_result result)
 {
-    struct link_check *check = request->ud;
+    struct interface_check *check = request->ud;
     struct link_state *state = &check->links[request->tag];
 
     if (probe_is_answer(result) && addr_equal(&request->to.addr, &state->replies.asked)) {
-        link_check_record_reply(check, (int)request->tag);
+        interface_check_record_reply(check, (int)request->tag);
         if (request->to.port != 0) {
             state->replies.live_node = request->to.addr;
         }
@@ -124,7 +124,8 @@ static void remember_host(const struct table *table, struct link_state *state, c
     state->hosts[state->n_hosts++ % KNOWN_HOSTS_MAX] = *host;
 }
 
-void link_check_handle_message(struct link_check *check, const struct arp_nd *message, const char *dev)
+void interface_check_handle_message(struct interface_check *check, const struct arp_nd *message,
+                                    const char *dev)
 {
     const struct context *context = check->round->context;
     const struct node *self = reach_get_own_node(check->round);
@@ -142,7 +143,7 @@ void link_check_handle_message(struct link_check *check, const struct arp_nd *me
     }
     /* The reply to a solicitation without a sender looks like an announcement. */
     if (arp_nd_is_reply(message) || (is_asked && message->kind == ARP_ND_ADVERTISEMENT)) {
-        link_check_record_reply(check, (int)(link - self->links));
+        interface_check_record_reply(check, (int)(link - self->links));
     }
 }
 
@@ -153,7 +154,7 @@ static void search_hosts(void *data)
 
 static void on_hosts_found(void *ud)
 {
-    struct link_check *check = ud;
+    struct interface_check *check = ud;
 
     FOR_FIRST(host, check->search.found, check->search.n_found) {
         if (host->is_reachable || check->searched->n_hosts < KNOWN_HOSTS_MAX) {
@@ -163,7 +164,7 @@ static void on_hosts_found(void *ud)
 }
 
 /* A client that keeps its connections busy sends no ARP, so only the kernel knows it. */
-static void start_search(struct link_check *check, struct link_state *state)
+static void start_search(struct interface_check *check, struct link_state *state)
 {
     if (job_is_pending(&check->job)) {
         return;
@@ -175,7 +176,7 @@ static void start_search(struct link_check *check, struct link_state *state)
     worker_queue(check->round->context->workers[WORKER_KERNEL], &check->job);
 }
 
-void link_check_close(struct link_check *check)
+void interface_check_close(struct interface_check *check)
 {
     worker_cancel(check->round->context->workers[WORKER_KERNEL], &check->job);
 }
@@ -211,7 +212,7 @@ static struct addr pick_candidate(const struct reach_round *round, struct link_s
 }
 
 /* Only the request for a node has a port, also if it is an echo request. */
-static void send_probe(struct link_check *check, int position, enum probe_kind kind, bool is_node)
+static void send_probe(struct interface_check *check, int position, enum probe_kind kind, bool is_node)
 {
     const struct link_state *state = &check->links[position];
     const struct probe_request request = {
@@ -228,7 +229,7 @@ static void send_probe(struct link_check *check, int position, enum probe_kind k
     (void)probe_engine_send(check->round->engine, &request); /* A probe without room counts as lost. */
 }
 
-static void send_request(struct link_check *check, int position, const struct link *link)
+static void send_request(struct interface_check *check, int position, const struct link *link)
 {
     const struct reach_round *round = check->round;
     struct link_state *state = &check->links[position];
@@ -264,10 +265,10 @@ static void send_request(struct link_check *check, int position, const struct li
     conflict_solicit(round->conflict, link->name, &replies->asked, &source);
 }
 
-static bool is_request_due(const struct link_check *check, int position)
+static bool is_request_due(const struct interface_check *check, int position)
 {
     const struct link_replies *replies = &check->links[position].replies;
-    bool is_in_doubt = replies->n_requests > 0 && !link_check_is_alone(check, position);
+    bool is_in_doubt = replies->n_requests > 0 && !interface_check_is_alone(check, position);
 
     return !reach_is_recent(check->round, MAX(replies->request_tick, replies->reply_tick),
                             (is_in_doubt ? RETRY_TICKS : check->rest_ticks) - 1);
@@ -275,7 +276,7 @@ static bool is_request_due(const struct link_check *check, int position)
 
 /* ---------------------------------------------------------------- The report */
 
-static void find_subnets_with_vips(struct link_check *check)
+static void find_subnets_with_vips(struct interface_check *check)
 {
     const struct table *table = check->round->context->table;
     uint32_t n_checked = 0;
@@ -297,7 +298,7 @@ static void find_subnets_with_vips(struct link_check *check)
 }
 
 /* Returns whether the report has changed. */
-static bool report_link(const struct link_check *check, const char *dev, bool is_answered, bool is_alone)
+static bool report_link(const struct interface_check *check, const char *dev, bool is_answered, bool is_alone)
 {
     if (!own_report_set_link_reply_state(check->round->own_report, dev, is_answered, is_alone)) {
         return false;
@@ -308,7 +309,7 @@ static bool report_link(const struct link_check *check, const char *dev, bool is
 }
 
 /* Returns whether the report has changed. */
-static bool check_link(struct link_check *check, int position, bool has_quorum)
+static bool check_link(struct interface_check *check, int position, bool has_quorum)
 {
     const struct reach_round *round = check->round;
     const char *dev = reach_get_own_node(round)->links[position].name;
@@ -340,11 +341,11 @@ static bool check_link(struct link_check *check, int position, bool has_quorum)
     if (has_quorum && is_request_due(check, position)) {
         send_request(check, position, link);
     }
-    bool is_alone = link_check_is_alone(check, position);
+    bool is_alone = interface_check_is_alone(check, position);
     return (is_alone || state->replies.reply_tick != 0) && report_link(check, dev, !is_alone, is_alone);
 }
 
-void link_check_poll(struct link_check *check)
+void interface_check_poll(struct interface_check *check)
 {
     /* Each further interface is visited in every fifth tick, so that hundreds do not stall the event loop. */
     constexpr unsigned EAGER_LINKS_MAX = 16;

@@ -1,11 +1,11 @@
-/* Asks the link and the holders' kernels about stateless VIPs. See link_requests.h. */
+/* Asks the link and the holders' kernels about stateless VIPs. See stateless_requests.h. */
 
-#include "ownership/holder/stateless/link_requests.h"
+#include "ownership/holder/stateless/stateless_requests.h"
 
 #include <assert.h>
 
 #include "ownership/holder/holder_private.h"
-#include "ownership/holder/stateless/link_reports.h"
+#include "ownership/holder/stateless/stateless_reports.h"
 #include "ownership/holder/successor.h"
 
 #define ROUTINE_BID_SPACING_NS (900 * MS)

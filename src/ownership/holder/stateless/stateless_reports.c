@@ -1,13 +1,13 @@
-/* Writes and keeps the reports about stateless VIPs. See link_reports.h. */
+/* Writes and keeps the reports about stateless VIPs. See stateless_reports.h. */
 
-#include "ownership/holder/stateless/link_reports.h"
+#include "ownership/holder/stateless/stateless_reports.h"
 
 #include <limits.h>
 #include <string.h>
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/stateless/link_repeats.h"
-#include "ownership/holder/stateless/link_scope.h"
+#include "ownership/holder/stateless/stateless_scope.h"
 #include "table/vip/track.h"
 #include "table/vip/vip_texts.h"
 

@@ -1,5 +1,5 @@
-#ifndef VIPD_API_REQUEST_LINK_HOLDER_H
-#define VIPD_API_REQUEST_LINK_HOLDER_H
+#ifndef VIPD_API_REQUEST_STATELESS_HOLDER_H
+#define VIPD_API_REQUEST_STATELESS_HOLDER_H
 
 /* A node may serve a stateless VIP that the table gives to another node, or to none. Users are shown that
  * node. */

@@ -1,5 +1,5 @@
-#ifndef VIPD_IO_NET_LINK_CONFIG_H
-#define VIPD_IO_NET_LINK_CONFIG_H
+#ifndef VIPD_IO_NET_INTERFACE_CONFIG_H
+#define VIPD_IO_NET_INTERFACE_CONFIG_H
 
 /* Changes the settings of an interface through rtnetlink, which also works where /proc/sys is read-only.
  *
