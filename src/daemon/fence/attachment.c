@@ -104,11 +104,6 @@ static int compare(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static bool is_in_force(int outcome)
-{
-    return outcome == 0 || outcome == FENCE_FILTER;
-}
-
 static const struct place *find_before(const struct place *links, unsigned n_links, unsigned ifindex)
 {
     FOR_FIRST(link, links, n_links) {
@@ -130,12 +125,12 @@ static struct place visit(const struct attachment_round *round, const struct if_
     }
     int r = known ? fence_check(round->fence, place.dev) : FENCE_ABSENT;
     bool is_behind = r == FENCE_BEHIND;
-    if (known && !is_in_force(r) && r != -ENODEV) {
+    if (known && r != 0 && r != -ENODEV) {
         TEXT_COPY(place.why, fence_error());
     }
-    if (r == FENCE_ABSENT || r == FENCE_BEHIND || (r != 0 && wanted) || r == FENCE_FILTER) {
+    if (r == FENCE_ABSENT || r == FENCE_BEHIND || (r != 0 && wanted)) {
         r = fence_attach(round->fence, place.dev);
-        if (!is_in_force(r) && r != -ENODEV && !place.why[0]) {
+        if (r != 0 && r != -ENODEV && !place.why[0]) {
             TEXT_COPY(place.why, fence_error());
         }
     }
@@ -143,7 +138,7 @@ static struct place visit(const struct attachment_round *round, const struct if_
         if (balance_attach(round->balance, place.dev) < 0 && !place.why[0]) {
             TEXT_COPY(place.why, fence_error());
         }
-        if (r == FENCE_FILTER || fence_check(round->fence, place.dev) == FENCE_BEHIND) {
+        if (fence_check(round->fence, place.dev) == FENCE_BEHIND) {
             r = fence_attach(round->fence, place.dev);
         }
     }
@@ -151,15 +146,15 @@ static struct place visit(const struct attachment_round *round, const struct if_
     /* Between two rounds, a program that comes before the fence can let packets pass by it. Once is an installation. */
     const struct place *before = find_before(round->links, round->n_links, at->if_index);
     unsigned n = before ? before->overtaken : 0;
-    if (!is_in_force(r)) {
+    if (r != 0) {
         place.overtaken = 0;
     } else if (!is_behind) {
         place.overtaken = MAX(n, 1) - 1;
     } else {
         place.overtaken = n + 1 < OVERTAKEN_MAX ? n + 1 : CALM_ROUNDS + OVERTAKEN_MAX;
     }
-    place.in_force = is_in_force(r) && place.overtaken < OVERTAKEN_MAX;
-    if (is_in_force(r) && !place.in_force) {
+    place.in_force = r == 0 && place.overtaken < OVERTAKEN_MAX;
+    if (r == 0 && !place.in_force) {
         TEXT_PRINT(place.why, "%s: another program keeps attaching itself in front of the packet fence", place.dev);
     }
     return place;
@@ -206,7 +201,7 @@ static void visit_all(struct attachment_round *round, const struct if_nameindex 
         if (known && !wanted && !its_turn) {
             continue;
         }
-        if (round->begins && !wanted && !fence_uses_filters(round->fence) && tcx_repeat_replacements((int)all[i].if_index)) {
+        if (round->begins && !wanted && fence_get_hook_ops(round->fence) == &TCX_HOOK_OPS && tcx_repeat_replacements((int)all[i].if_index)) {
             visited[i] = 0; /* This process's fence is in force there, and the next round checks all the rest. */
             continue;
         }

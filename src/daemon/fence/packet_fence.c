@@ -328,7 +328,8 @@ void packet_fence_remove_earlier(struct packet_fence *fence)
     if (!uses_nftables) {
         nftables_delete_leftovers();
     }
-    if (!fence->ebpf && (balance_detach_all() < 0 || fence_remove_left() < 0)) {
+    if (!fence->ebpf &&
+        (hook_detach_everywhere(PROGRAM_BALANCER) < 0 || hook_detach_everywhere(PROGRAM_FENCE) < 0)) {
         log_write(LOG_NETLINK, "what=\"removing the packet fence of the previous vipd process\" error=\"%s\"",
                   fence_error());
     }

@@ -221,7 +221,7 @@ static void run_ebpf_unload_job(void *data)
 {
     struct unload_job *job = data;
 
-    if (balance_detach_all() != 0) {
+    if (hook_detach_everywhere(PROGRAM_BALANCER) != 0) {
         log_write(LOG_SERVICES, "why=\"%s\"", fence_error());
     }
     (void)balance_close(job->balance, false); /* Only detaching could fail. */

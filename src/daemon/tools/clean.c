@@ -54,11 +54,11 @@ static bool clean_fences(void)
     bool is_clean = true;
 
     tcx_register_attached_programs(); /* Only a registered program can be detached from the tcx hook. */
-    if (balance_detach_all() != 0) {
+    if (hook_detach_everywhere(PROGRAM_BALANCER) != 0) {
         fprintf(stderr, "vipd: cannot remove the load balancer's eBPF programs: %s\n", fence_error());
         is_clean = false;
     }
-    if (fence_remove_left() != 0) {
+    if (hook_detach_everywhere(PROGRAM_FENCE) != 0) {
         fprintf(stderr, "vipd: cannot remove the packet fence: %s\n", fence_error());
         is_clean = false;
     }

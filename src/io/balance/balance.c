@@ -31,23 +31,19 @@ void balance_close_inherited_maps(struct balance_tables *tables)
 static int find_program_on_link(const char *dev, unsigned ifindex, void *ud)
 {
     uint32_t *id = ud;
-    struct fence_hook hook;
-    struct tcx_list list;
+    struct hook_list list;
 
     if (*id || ifindex == LO_IFINDEX) {
         return 0;
     }
-    if (balance_read_filters(dev, ifindex, FENCE_IN, &hook) == 0 && hook.n_ours) {
-        *id = hook.ours[0].prog_id;
+    const struct hook_link link = {.ops = hook_choose_ops(), .dev = dev, .ifindex = (int)ifindex};
+    int err = link.ops->list(&link, FENCE_IN, &list);
+    if (err) {
+        return err;
     }
-    if (*id || tcx_list_programs((int)ifindex, FENCE_IN, &list) != 0) {
-        return 0;
-    }
-    for (unsigned i = 0; i < list.n; i++) {
-        if (tcx_is_registered(list.ids[i], TCX_SERVICES)) {
-            *id = list.ids[i];
-            break;
-        }
+    int position = hook_find_kind(&list, PROGRAM_BALANCER);
+    if (position >= 0) {
+        *id = list.items[position].id;
     }
     return 0;
 }
@@ -252,21 +248,19 @@ static void create_shadow_maps(struct balance *balance)
     balance->greedy = shadow_map_create(skeleton->maps.greedy);
 }
 
-static int read_program_fds_and_ids(struct balance *balance)
+static int describe_programs(struct balance *balance)
 {
     const struct balance_bpf *skeleton = balance->skeleton;
 
-    int err = fence_get_program_id(skeleton->progs.vipd_balance_in, &balance->prog_fd[FENCE_IN],
-                                   &balance->prog_id[FENCE_IN]);
+    int err = program_describe(skeleton->progs.vipd_balance_in, &balance->programs[FENCE_IN]);
     if (err) {
         return err;
     }
-    err = fence_get_program_id(skeleton->progs.vipd_balance_out, &balance->prog_fd[FENCE_OUT],
-                               &balance->prog_id[FENCE_OUT]);
+    err = program_describe(skeleton->progs.vipd_balance_out, &balance->programs[FENCE_OUT]);
     if (err) {
         return err;
     }
-    return fence_get_program_id(skeleton->progs.vipd_balance_lo, &balance->lo_fd, &balance->lo_id);
+    return program_describe(skeleton->progs.vipd_balance_lo, &balance->lo_programs[FENCE_IN]);
 }
 
 int balance_open(struct balance **ret, const struct fence *fence, const struct balance_tables *earlier)
@@ -280,7 +274,7 @@ int balance_open(struct balance **ret, const struct fence *fence, const struct b
     balance->inject_fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     int err = load_supported_programs(balance, fence, earlier);
     if (!err) {
-        err = read_program_fds_and_ids(balance);
+        err = describe_programs(balance);
     }
     if (err < 0) {
         balance_close(balance, false);
@@ -305,7 +299,7 @@ int balance_close(struct balance *balance, bool remove)
     }
     int err = 0;
     if (remove) {
-        err = balance_detach_all();
+        err = hook_detach_everywhere(PROGRAM_BALANCER);
     }
     FOR_ALL(map, balance->maps) {
         free(map->desired);

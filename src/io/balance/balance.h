@@ -165,12 +165,6 @@ bool balance_serves_local_clients(const struct balance *balance);
 int balance_close(struct balance *balance, bool remove);
 
 /*
- * Detaches the load balancer's eBPF programs from every interface, whichever daemon process attached them.
- * This is for uninstalling vipd. Returns 0 or a negative errno.
- */
-[[nodiscard]] int balance_detach_all(void);
-
-/*
  * Attaches the eBPF programs to the ingress and egress of `dev`, after the packet fence, which must already
  * be attached. If a tc filter of other software is between the fence and the programs, the programs are put
  * before the fence, and the caller must attach the fence again. A port of a bridge or bond gets no programs,

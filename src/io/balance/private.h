@@ -43,10 +43,8 @@ struct balance
 {
     struct balance_bpf *skeleton;
     const struct fence *fence; /* the packet fence, which the programs are attached after */
-    int prog_fd[FENCE_SIDES_N];
-    uint32_t prog_id[FENCE_SIDES_N];
-    int lo_fd; /* descriptor of the program for `lo` */
-    uint32_t lo_id;
+    struct program programs[FENCE_SIDES_N];
+    struct program lo_programs[FENCE_SIDES_N]; /* `lo` has none at its egress. */
     union
     {
         struct
@@ -316,12 +314,5 @@ int local_open_cgroup_root(void);
 /* Makes the next calls of balance_refresh_ipv6_routes() refresh the routes to the IPv6 VIPs that this node
  * holds. */
 void local_schedule_route_refresh(struct balance *balance);
-
-/*
- * Reads the load balancer's tc filters at the ingress or egress of an interface, including those that an
- * earlier daemon process attached. Returns 0 or a negative errno.
- */
-[[nodiscard]] int balance_read_filters(const char *dev, unsigned ifindex, enum fence_side side,
-                                       struct fence_hook *ret);
 
 #endif

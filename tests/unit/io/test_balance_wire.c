@@ -324,7 +324,7 @@ static void test_foreign_tcx_programs_cannot_intercept_service_packets(void **st
 {
     static const struct bpf_insn accepts[] = {{.code = BPF_ALU64 | BPF_MOV | BPF_K},
                                               {.code = BPF_JMP | BPF_EXIT}};
-    struct tcx_list list;
+    struct hook_list list;
     if (tcx_list_programs(1, FENCE_IN, &list) != 0) {
         print_message("the kernel has no tcx hook (Linux 6.6)\n");
         skip();
@@ -348,7 +348,7 @@ static void test_foreign_tcx_programs_cannot_intercept_service_packets(void **st
         }
         assert_int_equal(fence_check(fence, "eth0"), i ? FENCE_BEHIND : 0);
         assert_done(fence_attach(fence, "eth0"));
-        assert_int_equal(balance_check_attached(balance, "eth0"), i ? FENCE_ABSENT : 0);
+        assert_int_equal(balance_check_attached(balance, "eth0"), i ? FENCE_BEHIND : 0);
         ASSERT_BALANCE_OK(balance_attach(balance, "eth0"));
         ASSERT_BALANCE_OK(balance_check_attached(balance, "eth0"));
         for (uint16_t port = 0; port < 8; port++) {
@@ -409,7 +409,7 @@ static void test_expired_lease_stops_forwarding(void **state)
     assert_false(bed_wait_readable(peer.fd, SILENCE_MS));
     /* The load balancer checks the lease itself, even if the packet fence does not run before it. */
     bed_enter(bed_hosts[NODE]);
-    assert_done(fence_detach(fence, "eth0"));
+    assert_done(hook_detach_everywhere(PROGRAM_FENCE));
     assert_connection_gets_no_reply(VIP4, 20002);
     assert_done(fence_attach(fence, "eth0"));
     fence_set_lease(fence, UINT64_MAX);

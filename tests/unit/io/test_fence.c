@@ -449,7 +449,6 @@ static void only_one_is_open_in_a_namespace(void **state)
     assert_done(fence_open(&fence));
     assert_int_equal(fence_open(&second), -EADDRINUSE);
     assert_null(second);
-    assert_int_equal(fence_remove_all(), -EBUSY);
     assert_done(close_fence(false));
     assert_done(fence_open(&fence));
     assert_int_equal(fence_close(NULL, true), 0);

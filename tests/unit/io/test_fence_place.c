@@ -14,8 +14,7 @@
 #include <sys/wait.h>
 
 #include "fence_bed.h"
-#include "io/fence/ebpf/fence.h"
-#include "io/fence/ebpf/tcx.h"
+#include "io/fence/ebpf/programs.h"
 #include "io/fence/ebpf/tcx_name.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -37,33 +36,48 @@ static int close_fence(bool remove)
     return fence_close(closed, remove);
 }
 
-static struct fence_hook hook(const char *dev, enum fence_side side)
+static struct hook_list list_programs(const struct hook_ops *ops, const char *dev, enum fence_side side)
 {
-    struct fence_hook ret;
-    assert_int_equal(fence_hook_read((int)if_nametoindex(dev), side, &ret), 0);
-    return ret;
+    struct hook_link link;
+    struct hook_list list;
+    assert_done(hook_find_link(ops, dev, &link));
+    assert_done(ops->list(&link, side, &list));
+    return list;
 }
 
-static struct tcx_list tcx(const char *dev, enum fence_side side)
+/* The packet fence's tc filters on one side of an interface. */
+static struct hook_list own_filters(const char *dev, enum fence_side side)
 {
-    struct tcx_list ret;
-    int r = tcx_list_programs((int)if_nametoindex(dev), side, &ret);
-    assert_true(r == 0 || r == -EOPNOTSUPP);
-    return ret;
+    struct hook_list all = list_programs(&TC_HOOK_OPS, dev, side), own = {0};
+    FOR_FIRST(filter, all.items, all.n) {
+        if (filter->kind == PROGRAM_FENCE) {
+            own.items[own.n++] = *filter;
+        }
+    }
+    return own;
 }
 
-/* Since Linux 6.6 there is a hook before all tc filters. */
-static bool has_tcx(void)
+static bool has_foreign_filters(const char *side, int n)
 {
-    struct tcx_list list;
-    return tcx_list_programs(1, FENCE_IN, &list) == 0;
+    return bed_run("test $(tc filter show dev dev0 %s | grep -c flowid) = %d", side, n) == 0;
 }
 
-static enum fence_qdisc qdisc(const char *dev)
+static struct hook_list tcx(const char *dev, enum fence_side side)
 {
-    enum fence_qdisc ret;
-    assert_int_equal(fence_qdisc_read((int)if_nametoindex(dev), &ret), 0);
-    return ret;
+    return list_programs(&TCX_HOOK_OPS, dev, side);
+}
+
+static bool has_qdisc(const char *dev, const char *kind)
+{
+    return bed_run("tc qdisc show dev %s | grep -q '^qdisc %s '", dev, kind) == 0;
+}
+
+static int check_any_fence(const char *dev)
+{
+    static const struct program ANY[FENCE_SIDES_N] = {{.kind = PROGRAM_FENCE}, {.kind = PROGRAM_FENCE}};
+    struct hook_link link;
+    assert_done(hook_find_link(hook_choose_ops(), dev, &link));
+    return hook_check(&link, ANY);
 }
 
 static int fresh_link(void **state)
@@ -86,18 +100,20 @@ static void attaching_is_idempotent_and_closing_leaves_it_in_force(void **state)
     assert_int_equal(fence_check(fence, "dev0"), FENCE_ABSENT);
     assert_done(fence_attach(fence, "dev0"));
     assert_done(fence_check(fence, "dev0"));
-    struct fence_hook before = hook("dev0", FENCE_IN);
-    assert_int_equal(before.n_ours, 1);
+    struct hook_list before = own_filters("dev0", FENCE_IN);
+    assert_int_equal(before.n, 1);
     assert_done(fence_attach(fence, "dev0"));
-    struct fence_hook after = hook("dev0", FENCE_IN);
-    assert_memory_equal(&before, &after, sizeof(before));
+    struct hook_list after = own_filters("dev0", FENCE_IN);
+    assert_int_equal(after.n, 1);
+    assert_int_equal(after.items[0].id, before.items[0].id);
+    assert_int_equal(after.items[0].handle, before.items[0].handle);
     assert_done(close_fence(false));
-    assert_int_equal(hook("dev0", FENCE_IN).n_ours, 1);
-    assert_int_equal(hook("dev0", FENCE_OUT).n_ours, 1);
+    assert_int_equal(own_filters("dev0", FENCE_IN).n, 1);
+    assert_int_equal(own_filters("dev0", FENCE_OUT).n, 1);
 
-    assert_done(fence_remove_all());
-    assert_int_equal(qdisc("dev0"), FENCE_QDISC_NONE);
-    assert_done(fence_remove_all());
+    assert_done(hook_detach_everywhere(PROGRAM_FENCE));
+    assert_false(has_qdisc("dev0", "clsact"));
+    assert_done(hook_detach_everywhere(PROGRAM_FENCE));
 }
 
 static void what_cannot_be_fenced_is_refused_with_a_reason(void **state)
@@ -105,16 +121,15 @@ static void what_cannot_be_fenced_is_refused_with_a_reason(void **state)
     open_with_vips();
     assert_int_equal(fence_attach(fence, "nothere"), -ENODEV);
     assert_int_equal(fence_check(fence, "nothere"), -ENODEV);
-    assert_int_equal(fence_detach(fence, "nothere"), -ENODEV);
     assert_int_equal(fence_attach(fence, "lo"), -EOPNOTSUPP);
     assert_non_null(strstr(fence_error(), "loopback"));
     assert_int_equal(bed_run("tc qdisc add dev dev0 ingress"), 0);
-    assert_int_equal(fence_attach(fence, "dev0"), has_tcx() ? 0 : -EBUSY); /* before all filters it needs no qdisc */
-    assert_int_equal(fence_check(fence, "dev0"), has_tcx() ? 0 : FENCE_ABSENT);
-    assert_true(has_tcx() || strstr(fence_error(), "ingress") != NULL);
-    assert_int_equal(hook("dev0", FENCE_IN).n_ours, 0);
+    assert_int_equal(fence_attach(fence, "dev0"), tcx_is_supported() ? 0 : -EBUSY); /* before all filters it needs no qdisc */
+    assert_int_equal(fence_check(fence, "dev0"), tcx_is_supported() ? 0 : FENCE_ABSENT);
+    assert_true(tcx_is_supported() || strstr(fence_error(), "ingress") != NULL);
+    assert_int_equal(own_filters("dev0", FENCE_IN).n, 0);
     assert_done(close_fence(true));
-    assert_int_equal(qdisc("dev0"), FENCE_QDISC_INGRESS);
+    assert_true(has_qdisc("dev0", "ingress"));
 }
 
 /* A tun device begins with the IP header; the program for Ethernet would read its addresses at the wrong place. */
@@ -136,18 +151,18 @@ static void an_earlier_run_is_replaced_in_its_seat(void **state)
 {
     open_with_vips();
     assert_done(fence_attach(fence, "dev0"));
-    struct fence_hook before = hook("dev0", FENCE_OUT);
+    struct hook_list before = own_filters("dev0", FENCE_OUT);
     assert_done(close_fence(false));
     open_with_vips();
     assert_int_equal(fence_check(fence, "dev0"), FENCE_ABSENT); /* that one is not this one */
     assert_done(fence_attach(fence, "dev0"));
-    struct fence_hook after = hook("dev0", FENCE_OUT);
-    assert_int_equal(after.n_ours, 1);
-    assert_int_equal(after.ours[0].handle, before.ours[0].handle);
-    assert_int_equal(after.ours[0].priority, before.ours[0].priority);
-    assert_int_not_equal(after.ours[0].prog_id, before.ours[0].prog_id);
+    struct hook_list after = own_filters("dev0", FENCE_OUT);
+    assert_int_equal(after.n, 1);
+    assert_int_equal(after.items[0].handle, before.items[0].handle);
+    assert_int_equal(after.items[0].priority, before.items[0].priority);
+    assert_int_not_equal(after.items[0].id, before.items[0].id);
     assert_done(close_fence(true));
-    assert_int_equal(qdisc("dev0"), FENCE_QDISC_NONE); /* the mark that we made it outlived the first run */
+    assert_false(has_qdisc("dev0", "clsact")); /* the mark that we made it outlived the first run */
 }
 
 #define OTHERS_BPF "tc filter add dev dev0 %s prio 1 bpf bytecode '1,6 0 0 4294967295' flowid 1:1"
@@ -160,22 +175,21 @@ static void others_filters_stay_and_come_later(void **state)
     assert_int_equal(bed_run(OTHERS_BPF, "egress"), 0);
     open_with_vips();
     assert_done(fence_attach(fence, "dev0"));
-    struct fence_hook now = hook("dev0", FENCE_IN);
-    assert_true(now.first);
-    assert_int_equal(now.n_others, 1);
+    assert_int_equal(list_programs(&TC_HOOK_OPS, "dev0", FENCE_IN).items[0].kind, PROGRAM_FENCE);
+    assert_true(has_foreign_filters("ingress", 1));
 
     /* One that comes after us and puts itself first is seen, and overtaken by attaching again. */
     assert_int_equal(bed_run(OTHERS_BPF, "egress"), 0);
     assert_int_equal(fence_check(fence, "dev0"), FENCE_BEHIND);
     assert_done(fence_attach(fence, "dev0"));
-    assert_int_equal(hook("dev0", FENCE_OUT).n_ours, 1);
+    assert_int_equal(own_filters("dev0", FENCE_OUT).n, 1);
 
-    assert_done(fence_detach(fence, "dev0"));
-    assert_int_equal(hook("dev0", FENCE_IN).n_ours, 0);
-    assert_int_equal(hook("dev0", FENCE_IN).n_others, 1);
-    assert_int_equal(hook("dev0", FENCE_OUT).n_others, 2);
+    assert_done(hook_detach_everywhere(PROGRAM_FENCE));
+    assert_int_equal(own_filters("dev0", FENCE_IN).n, 0);
+    assert_true(has_foreign_filters("ingress", 1));
+    assert_true(has_foreign_filters("egress", 2));
     assert_done(close_fence(true));
-    assert_int_equal(qdisc("dev0"), FENCE_QDISC_CLSACT);
+    assert_true(has_qdisc("dev0", "clsact"));
 }
 
 static void a_qdisc_of_others_is_kept_even_when_empty(void **state)
@@ -184,8 +198,8 @@ static void a_qdisc_of_others_is_kept_even_when_empty(void **state)
     open_with_vips();
     assert_done(fence_attach(fence, "dev0"));
     assert_done(close_fence(true));
-    assert_int_equal(hook("dev0", FENCE_IN).n_ours, 0);
-    assert_int_equal(qdisc("dev0"), FENCE_QDISC_CLSACT);
+    assert_int_equal(own_filters("dev0", FENCE_IN).n, 0);
+    assert_true(has_qdisc("dev0", "clsact"));
 }
 
 static void a_qdisc_of_ours_that_others_use_is_kept(void **state)
@@ -194,9 +208,9 @@ static void a_qdisc_of_ours_that_others_use_is_kept(void **state)
     assert_done(fence_attach(fence, "dev0"));
     assert_int_equal(bed_run("tc filter add dev dev0 egress prio 2 protocol ip u32 match u32 0 0 flowid 1:1"), 0);
     assert_done(close_fence(true));
-    assert_int_equal(hook("dev0", FENCE_OUT).n_ours, 0);
-    assert_true(hook("dev0", FENCE_OUT).n_others > 0);
-    assert_int_equal(qdisc("dev0"), FENCE_QDISC_CLSACT);
+    assert_int_equal(own_filters("dev0", FENCE_OUT).n, 0);
+    assert_true(has_foreign_filters("egress", 1));
+    assert_true(has_qdisc("dev0", "clsact"));
 }
 
 static void another_kind_of_filter_cannot_be_overtaken(void **state)
@@ -206,17 +220,17 @@ static void another_kind_of_filter_cannot_be_overtaken(void **state)
     open_with_vips();
     assert_int_equal(fence_attach(fence, "dev0"), FENCE_BEHIND);
     assert_non_null(strstr(fence_error(), "ingress"));
-    assert_int_equal(hook("dev0", FENCE_IN).n_ours, 1);
-    assert_int_equal(hook("dev0", FENCE_OUT).n_ours, 1);
-    uint32_t handle = hook("dev0", FENCE_IN).ours[0].handle;
+    assert_int_equal(own_filters("dev0", FENCE_IN).n, 1);
+    assert_int_equal(own_filters("dev0", FENCE_OUT).n, 1);
+    uint32_t handle = own_filters("dev0", FENCE_IN).items[0].handle;
     assert_int_equal(fence_attach(fence, "dev0"), FENCE_BEHIND);
-    assert_int_equal(hook("dev0", FENCE_IN).n_ours, 1);
-    assert_int_equal(hook("dev0", FENCE_IN).ours[0].handle, handle); /* it cannot come earlier, and is not moved in vain */
+    assert_int_equal(own_filters("dev0", FENCE_IN).n, 1);
+    assert_int_equal(own_filters("dev0", FENCE_IN).items[0].handle, handle); /* it cannot come earlier, and is not moved in vain */
 
     /* gone: the next attach moves up, and leaves one of ours */
     assert_int_equal(bed_run("tc filter del dev dev0 ingress prio 1"), 0);
     assert_done(fence_attach(fence, "dev0"));
-    assert_int_equal(hook("dev0", FENCE_IN).n_ours, 1);
+    assert_int_equal(own_filters("dev0", FENCE_IN).n, 1);
     assert_done(close_fence(true));
 }
 
@@ -232,18 +246,18 @@ static int load_accept_all(void)
 
 static void others_tcx_programs_stay_and_come_later(void **state)
 {
-    if (!has_tcx()) {
+    if (!tcx_is_supported()) {
         print_message("the kernel has no tcx hook (Linux 6.6)\n");
         skip();
     }
     int ifindex = (int)if_nametoindex("dev0"), program = load_accept_all(), later = load_accept_all();
     assert_int_equal(bpf_prog_attach(program, ifindex, TCX_INGRESS, 0), 0);
     open_with_vips();
-    assert_int_equal(fence_check_any("dev0"), FENCE_BEHIND);
+    assert_int_equal(check_any_fence("dev0"), FENCE_BEHIND);
     assert_done(fence_attach(fence, "dev0"));
-    struct tcx_list now = tcx("dev0", FENCE_IN);
+    struct hook_list now = tcx("dev0", FENCE_IN);
     assert_int_equal(now.n, 2);
-    assert_int_equal(fence_first(fence, ifindex, FENCE_IN), now.ids[0]);
+    assert_int_equal(now.items[0].kind, PROGRAM_FENCE);
     assert_int_equal(tcx("dev0", FENCE_OUT).n, 1);
 
     /* One that puts itself first is seen, and overtaken. */
@@ -252,16 +266,16 @@ static void others_tcx_programs_stay_and_come_later(void **state)
     assert_non_null(strstr(fence_error(), "tcx"));
     assert_done(fence_attach(fence, "dev0"));
     assert_int_equal(tcx("dev0", FENCE_IN).n, 3);
-    assert_int_equal(tcx("dev0", FENCE_IN).ids[0], now.ids[0]);
+    assert_int_equal(tcx("dev0", FENCE_IN).items[0].id, now.items[0].id);
 
     /* The next run takes the place of this one. */
     assert_done(close_fence(false));
-    assert_done(fence_check_any("dev0"));
+    assert_done(check_any_fence("dev0"));
     open_with_vips();
     assert_int_equal(fence_check(fence, "dev0"), FENCE_ABSENT);
     assert_done(fence_attach(fence, "dev0"));
     assert_int_equal(tcx("dev0", FENCE_IN).n, 3);
-    assert_int_not_equal(tcx("dev0", FENCE_IN).ids[0], now.ids[0]);
+    assert_int_not_equal(tcx("dev0", FENCE_IN).items[0].id, now.items[0].id);
     assert_done(close_fence(true));
     assert_int_equal(tcx("dev0", FENCE_IN).n, 2);
     assert_int_equal(tcx("dev0", FENCE_OUT).n, 0);
@@ -287,16 +301,16 @@ static void filters_of_a_killed_daemon_go(void **state)
 {
     assert_int_equal(bed_run("tc qdisc add dev dev1 clsact"), 0);
     leave_filters_behind();
-    assert_int_equal(hook("dev1", FENCE_IN).n_ours, 1);
+    assert_int_equal(own_filters("dev1", FENCE_IN).n, 1);
     open_with_vips();
     assert_done(fence_attach(fence, "dev0"));
     assert_done(fence_attach(fence, "dev1"));
-    assert_int_equal(qdisc("dev0"), has_tcx() ? FENCE_QDISC_NONE : FENCE_QDISC_CLSACT);
-    assert_int_equal(qdisc("dev1"), FENCE_QDISC_CLSACT);
-    assert_int_equal(hook("dev1", FENCE_IN).n_ours, has_tcx() ? 0 : 1);
+    assert_int_equal(has_qdisc("dev0", "clsact"), !tcx_is_supported());
+    assert_true(has_qdisc("dev1", "clsact"));
+    assert_int_equal(own_filters("dev1", FENCE_IN).n, tcx_is_supported() ? 0 : 1);
     assert_done(close_fence(false));
-    assert_done(fence_check_any("dev0"));
-    assert_done(fence_remove_all());
+    assert_done(check_any_fence("dev0"));
+    assert_done(hook_detach_everywhere(PROGRAM_FENCE));
 }
 
 static void only_exact_names_are_records(void **state)
@@ -308,7 +322,7 @@ static void only_exact_names_are_records(void **state)
         assert_false(tcx_name_parse(OTHERS[i], &record));
     }
     assert_true(tcx_name_parse("lo-vipd-balance-4294967295", &record));
-    assert_int_equal(record.kind, TCX_SERVICES);
+    assert_int_equal(record.kind, PROGRAM_BALANCER);
     assert_int_equal(record.id, UINT32_MAX);
 }
 
@@ -333,12 +347,12 @@ static void a_strangers_filter_with_our_handle_is_not_ours(void **state)
 {
     assert_int_equal(bed_run("tc qdisc add dev dev0 clsact"), 0);
     assert_int_equal(bed_run("tc filter add dev dev0 ingress prio 1 handle 0x%x bpf bytecode '1,6 0 0 0' flowid 1:1",
-                             FENCE_HANDLE_BASE), 0);
+                             PROGRAM_KINDS[PROGRAM_FENCE].handle_base), 0);
     open_with_vips();
     assert_done(fence_attach(fence, "dev0"));
-    assert_int_equal(hook("dev0", FENCE_IN).n_ours, 1);
+    assert_int_equal(own_filters("dev0", FENCE_IN).n, 1);
     assert_done(close_fence(true));
-    assert_int_equal(hook("dev0", FENCE_IN).n_others, 1);
+    assert_true(has_foreign_filters("ingress", 1));
 }
 
 static int no_fence(void **state)

@@ -132,16 +132,13 @@ static int note_programs(struct fence *fence)
     for (uint32_t i = 0; i < PROGRAMS_N; i++) {
         const uint32_t bare = i / FENCE_SIDES_N;
         const uint32_t side = i % FENCE_SIDES_N;
-        int err = fence_get_program_id(filters[i], &fence->prog_fd[bare][side], &fence->prog_id[bare][side]);
+        const bool has_tcx = fence->hook_ops == &TCX_HOOK_OPS;
+        int err = program_describe(has_tcx ? first[i] : filters[i], &fence->programs[bare][side]);
         if (err) {
             return err;
         }
-        if (bpf_program__fd(first[i]) < 0) {
-            continue;
-        }
-        err = fence_get_program_id(first[i], &fence->first_fd[bare][side], &fence->first_id[bare][side]);
-        if (err) {
-            return err;
+        if (has_tcx) {
+            fence->programs[bare][side].stand_in_fd = bpf_program__fd(filters[i]);
         }
     }
     return 0;
@@ -232,7 +229,8 @@ static int lock_and_load(struct fence *fence)
     /* With the lock taken, no other process can be between recording a program and attaching it. */
     tcx_record_prune();
     tcx_register_attached_programs();
-    bool tcx = tcx_is_supported();
+    fence->hook_ops = hook_choose_ops();
+    bool tcx = fence->hook_ops == &TCX_HOOK_OPS;
     fence_capture_libbpf_warnings();
     fence->skeleton = load(tcx);
     for (int i = 1; !fence->skeleton && errno == EAGAIN && i < LOAD_TRIES; i++) {
@@ -279,7 +277,7 @@ int fence_close(struct fence *fence, bool remove)
     }
     int r = 0;
     if (remove) {
-        r = fence_place_remove_everywhere();
+        r = hook_detach_everywhere(PROGRAM_FENCE);
     }
     if (fence->lease) {
         (void)munmap(fence->lease, lease_size());
@@ -291,24 +289,6 @@ int fence_close(struct fence *fence, bool remove)
     port_rules_clear(&fence->port_rules);
     fd_close(&fence->lock_fd);
     free(fence);
-    return r;
-}
-
-int fence_remove_left(void)
-{
-    return fence_place_remove_everywhere();
-}
-
-int fence_remove_all(void)
-{
-    int lock_fd = -1;
-    int r = fence_lock(&lock_fd);
-    if (r < 0) {
-        return r == -EADDRINUSE ? -EBUSY : r;
-    }
-    tcx_register_attached_programs();
-    r = fence_place_remove_everywhere();
-    (void)close(lock_fd);
     return r;
 }
 
@@ -406,7 +386,7 @@ int fence_try(const struct fence *fence, enum fence_side side, bool bare, const 
               uint32_t repeat, bool *ret_dropped, uint32_t *ret_ns)
 {
     LIBBPF_OPTS(bpf_test_run_opts, opts, .data_in = frame, .data_size_in = (uint32_t)len, .repeat = (int)repeat);
-    int r = bpf_prog_test_run_opts(fence->prog_fd[bare][side], &opts);
+    int r = bpf_prog_test_run_opts(fence->programs[bare][side].fd, &opts);
     if (r < 0) {
         return fence_set_error_if_failed(r, "cannot test the packet fence");
     }

@@ -26,14 +26,6 @@
 
 struct fence;
 
-/* Outcomes of attaching and checking. */
-enum fence_outcome
-{
-    FENCE_ABSENT = 1, /* not in force on the interface: detached by hand, or the interface is a new one of that name */
-    FENCE_BEHIND,     /* not in force: another's program is asked first, and what that accepts passes by the fence */
-    FENCE_FILTER,     /* in force, but not yet moved from its tc filters to the tcx hook: fence_attach() does that */
-};
-
 /* What the last call of the fence or of io/balance that did not return 0 has to say, for people: one or two lines, valid until the next call of this
  * thread. Never NULL. */
 const char *fence_error(void);
@@ -48,33 +40,21 @@ const char *fence_error(void);
  * failed, -errno. Without: all stays in force with the last lease stored; 0. NULL is fine. */
 int fence_close(struct fence *fence, bool remove);
 
-/* Returns whether the fence uses tc filters, and thus a qdisc, because the kernel has no tcx hook. */
-bool fence_uses_filters(const struct fence *fence);
+/* Returns the way in which this fence is attached. */
+const struct hook_ops *fence_get_hook_ops(const struct fence *fence);
 
 /* Tries to leave an interface without the fence, and removes the filters from one that has become a guest's port (interface_need.h). Returns true if the
  * interface neither needs nor has a fence or, with `is_starting`, if it can wait. Otherwise the caller must attach the fence. */
 bool fence_try_exempt(const struct fence *fence, const char *dev, bool is_starting);
 
-/* Puts the programs on both sides of dev. Cheap when they are there already: call it on every link event. Takes the
- * place of an earlier run's programs without a gap; filters of others stay as they are. If fence_uses_filters(), it makes a clsact qdisc where
- * there is none. Otherwise it removes vipd's filters and qdisc, or returns FENCE_FILTER while the load balancer still has a filter there.
- * The VIPs must have been set once before (-EINVAL). 0, FENCE_BEHIND; -ENODEV, -EBUSY (an `ingress`
- * qdisc of another is in the way, before Linux 6.6), -EOPNOTSUPP (a link type that is neither Ethernet nor plain IP, loopback, a shared
- * tc block), -ENOSPC (no priority left), -ERANGE (no room at the tcx hook), -errno. */
+/* Attaches the fence to an interface with hook_attach(), and returns that function's error or else the result of fence_check(). Returns
+ * -EINVAL if the VIPs have never been set, and -EOPNOTSUPP if fence_check_link_type() does. */
 [[nodiscard]] int fence_attach(struct fence *fence, const char *dev);
 
-/* Takes ours off dev, whichever run put them there, and the qdisc if we made it and nobody else uses it. 0 also when
- * there is nothing; -ENODEV, -errno. */
-[[nodiscard]] int fence_detach(struct fence *fence, const char *dev);
-
-/* Whether the programs of this very fence are on both sides of dev: 0, FENCE_ABSENT, FENCE_BEHIND, FENCE_FILTER, -ENODEV, -errno. */
+/* Checks that this very fence runs first on both sides of an interface. Returns 0, an enum fence_outcome, -ENODEV or another negative errno. */
 [[nodiscard]] int fence_check(const struct fence *fence, const char *dev);
 
-/* Whether an earlier run's programs, or this one's, are asked first on both sides of dev: 0, FENCE_ABSENT, FENCE_BEHIND,
- * -ENODEV, -EOPNOTSUPP (no fence can stand there), -errno. */
-[[nodiscard]] int fence_check_any(const char *dev);
-
-/* Returns whether fence_check_any() succeeds for every interface that can have a fence and needs one. */
+/* Returns whether the fence of any daemon runs first on every interface that can have a fence and needs one. */
 bool fence_is_attached_everywhere(void);
 
 /* Tests whether a fence of either kind understands the interface's link type. Returns 0, -EOPNOTSUPP, -ENODEV or another negative errno. */
@@ -83,14 +63,9 @@ bool fence_is_attached_everywhere(void);
 /* Calls each() for every interface, also after a failure; returns the first result that was not 0. */
 int fence_each_link(int (*each)(const char *dev, unsigned ifindex, void *ud), void *ud);
 
-/* Takes ours off every interface of this network namespace (uninstall). -EBUSY while a fence is open in it. */
-[[nodiscard]] int fence_remove_all(void);
-
 /* For a node that does without a fence: the place of the one daemon of this network namespace, until *ret_fd is closed, so that
  * what an earlier run left is nobody's. -EADDRINUSE (another one has it, with or without a fence), -errno. */
 [[nodiscard]] int fence_lock(int *ret_fd);
-/* By who has that: as fence_remove_all(). No addresses may be left that an earlier run's fence is to keep. 0, -errno. */
-[[nodiscard]] int fence_remove_left(void);
 
 /* The set of all VIPs of the table, not only this node's: at most VIPS_MAX, in any order, repetitions are harmless;
  * family 4 or 6. Replacing writes the difference only. Adding what is there and deleting what is not is fine. -EINVAL
@@ -158,9 +133,6 @@ void fence_set_daemon_deadline(struct fence *fence, uint64_t end_boottime_ns);
 
 /* Closes the gate for good: what sets the lease afterwards sets nothing. For a node that ends. */
 void fence_seal(struct fence *fence);
-
-/* The program of this fence that is asked first of all at one side of an interface, by its id; 0: there is none, it is a tc filter, or the interface is gone. */
-uint32_t fence_first(const struct fence *fence, int ifindex, enum fence_side side);
 
 /* For programs beside the fence that look at its set of VIPs and at its lease: descriptors of both maps (map.h), valid until fence_close(). */
 void fence_share(const struct fence *fence, int *ret_vips_fd, int *ret_lease_fd);

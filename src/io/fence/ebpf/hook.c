@@ -1,132 +1,146 @@
-#include "io/fence/ebpf/hook.h"
+/* Has the rules for the places of vipd's eBPF programs that tc filters and the tcx hook share. See hook.h. */
+
+#include "io/fence/ebpf/programs.h"
 
 #include <errno.h>
-#include <string.h>
 
-#include <arpa/inet.h>
-#include <linux/if_ether.h>
-#include <linux/pkt_cls.h>
+#include "io/fence/ebpf/tcx_record.h"
 
-#include "io/net/nlparse.h"
-#include "io/net/nlsock.h"
-
-#define READINGS_MAX 8
-#define HANDLE_MASK (FENCE_HANDLES_MAX * 2u - 1u) /* number and mark */
-
-struct search
+const struct hook_ops *hook_choose_ops(void)
 {
-    int ifindex;
-    const struct fence_hook_kind *kind;
-    struct fence_hook hook;
-    unsigned n_asked; /* others' filters that are asked without a jump */
-    uint32_t last;    /* priority of the last of them */
-    enum fence_qdisc qdisc;
-};
-
-/* Reads a list of the interface until nothing has changed meanwhile. 0, -errno, or -EAGAIN: it changed during every reading. */
-static int read_list(uint16_t type, uint32_t parent, nlsock_handler *visit, struct search *search)
-{
-    const struct search begun = *search;
-    const struct tcmsg header = {.tcm_ifindex = begun.ifindex, .tcm_parent = parent};
-    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(type, NLM_F_DUMP, &header, sizeof header);
-    int r = NLSOCK_INTERRUPTED;
-    for (unsigned i = 0; i < READINGS_MAX && r == NLSOCK_INTERRUPTED; i++) {
-        *search = begun;
-        r = nlsock_send_query(NETLINK_ROUTE, request, visit, search);
-    }
-    return r == NLSOCK_INTERRUPTED ? -EAGAIN : r;
+    return tcx_is_supported() ? &TCX_HOOK_OPS : &TC_HOOK_OPS;
 }
 
-static bool is_ours(const struct fence_hook_kind *kind, uint32_t handle, const char *name)
+int hook_find_link(const struct hook_ops *ops, const char *dev, struct hook_link *ret)
 {
-    return (handle & ~HANDLE_MASK) == kind->handle_base && strncmp(name, kind->prefix, strlen(kind->prefix)) == 0;
+    unsigned ifindex = if_nametoindex(dev);
+
+    if (ifindex == 0) {
+        return fence_set_error(-ENODEV, "%s: no such interface", dev);
+    }
+    *ret = (struct hook_link){.ops = ops, .dev = dev, .ifindex = (int)ifindex};
+    return 0;
 }
 
-static void note_place(const struct fence_hook_kind *kind, struct fence_hook *hook, const struct tcmsg *tc, uint32_t priority, bool bpf)
+static unsigned count_used_sides(const struct hook_link *link)
 {
-    bool beside = bpf && TC_H_MIN(tc->tcm_info) == htons(ETH_P_ALL);
-    if (!beside && priority >= 1 && priority <= FENCE_PRIORITIES_MAX) {
-        hook->priorities_taken |= 1u << (priority - 1);
-    }
-    if ((tc->tcm_handle & ~HANDLE_MASK) == kind->handle_base) {
-        hook->handles_taken |= 1u << ((tc->tcm_handle & HANDLE_MASK) >> 1);
-    }
+    return link->ifindex == LO_IFINDEX ? 1 : FENCE_SIDES_N;
 }
 
-/* One filter; the kernel sends them in the order in which it asks them. A priority has one kind of classifier and one
- * protocol, which a message with handle 0 tells first. */
-static bool visit_filter(void *ud, const struct nlmsghdr *message)
+int hook_find_kind(const struct hook_list *list, enum program_kind kind)
 {
-    struct search *search = ud;
-    struct fence_hook *hook = &search->hook;
-    struct parsed_tc filter;
-    if (message->nlmsg_type != RTM_NEWTFILTER || !nlparse_tc(message, &filter)) {
-        return true;
+    for (unsigned i = 0; i < list->n; i++) {
+        if (list->items[i].kind == kind) {
+            return (int)i;
+        }
     }
-    const struct tcmsg *tc = &filter.header;
-    uint32_t priority = TC_H_MAJ(tc->tcm_info) >> 16;
-    if (filter.chain != 0) {
-        hook->n_others++;
-        return true;
-    }
-    bool bpf = streq(filter.kind, "bpf");
-    note_place(search->kind, hook, tc, priority, bpf);
-    if (tc->tcm_handle == 0) {
-        return true;
-    }
-    if (!bpf || !is_ours(search->kind, tc->tcm_handle, filter.bpf_name)) {
-        hook->n_others++;
-        search->n_asked++;
-        search->last = priority;
-        return true;
-    }
-    if (hook->n_ours == FENCE_HANDLES_MAX) {
-        return true; /* the same handle at many priorities, by hand */
-    }
-    if (hook->n_ours == 0) {
-        hook->first = search->n_asked == 0;
-        hook->before = search->n_asked;
-        hook->beside = !hook->first && search->last == priority;
-    }
-    hook->ours[hook->n_ours++] = (struct fence_filter){.handle = tc->tcm_handle, .priority = (uint16_t)priority, .prog_id = filter.bpf_id};
-    return true;
+    return -1;
 }
 
-int fence_hook_read(int ifindex, enum fence_side side, struct fence_hook *ret)
+int hook_find_place(const struct hook_link *link, const struct hook_list *list, enum program_kind kind)
 {
-    static const struct fence_hook_kind fence = {.handle_base = FENCE_HANDLE_BASE, .prefix = FENCE_PROGRAM_PREFIX};
-    return fence_hook_read_kind(ifindex, side, &fence, ret);
+    if (link->ifindex == LO_IFINDEX && link->ops == &TC_HOOK_OPS) {
+        return MAX(hook_find_kind(list, kind), 0); /* A filter on `lo` stays where it is. */
+    }
+    if (link->ifindex == LO_IFINDEX || kind == PROGRAM_FENCE) {
+        return 0;
+    }
+    int fence = hook_find_kind(list, PROGRAM_FENCE);
+    return fence < 0 ? -1 : fence + 1;
 }
 
-int fence_hook_read_kind(int ifindex, enum fence_side side, const struct fence_hook_kind *kind, struct fence_hook *ret)
+int hook_has_kind(const struct hook_link *link, enum program_kind kind)
 {
-    struct search search = {.ifindex = ifindex, .kind = kind};
-    int r = read_list(RTM_GETTFILTER, TC_H_MAKE(TC_H_CLSACT, side == FENCE_IN ? TC_H_MIN_INGRESS : TC_H_MIN_EGRESS), visit_filter, &search);
-    if (r == 0) {
-        *ret = search.hook;
+    for (enum fence_side side = 0; side < count_used_sides(link); side++) {
+        struct hook_list list;
+        int err = link->ops->list(link, side, &list);
+        if (err) {
+            return err;
+        }
+        if (hook_find_kind(&list, kind) >= 0) {
+            return 1;
+        }
     }
-    return r;
+    return 0;
 }
 
-static bool visit_qdisc(void *ud, const struct nlmsghdr *message)
+static int check_side(const struct hook_link *link, enum fence_side side, const struct program *program)
 {
-    struct search *search = ud;
-    struct parsed_tc qdisc;
-    if (message->nlmsg_type != RTM_NEWQDISC || !nlparse_tc(message, &qdisc)) {
-        return true;
+    const char *title = PROGRAM_KINDS[program->kind].title;
+    const char *side_name = side == FENCE_IN ? "ingress" : "egress";
+    struct hook_list list;
+
+    int err = link->ops->list(link, side, &list);
+    if (err) {
+        return err;
     }
-    if (qdisc.header.tcm_ifindex == search->ifindex && qdisc.header.tcm_parent == TC_H_CLSACT) {
-        search->qdisc = streq(qdisc.kind, "clsact") ? FENCE_QDISC_CLSACT : FENCE_QDISC_INGRESS;
+    int place = hook_find_place(link, &list, program->kind);
+    int position = hook_find_kind(&list, program->kind);
+    bool is_attached =
+        position >= 0 && (program->id == PROGRAM_ID_ANY || program->id == list.items[position].id);
+    if (is_attached && position == place) {
+        return 0;
     }
-    return true;
+    /* Other software can also take the place of a tcx program by replacing it. */
+    bool is_displaced = link->ops == &TCX_HOOK_OPS && list.n > 0 && position != place;
+    if (is_attached || is_displaced) {
+        return fence_set_error(FENCE_BEHIND, "%s: another program's %s runs before %s (%s)", link->dev,
+                               link->ops->noun, title, side_name);
+    }
+    return fence_set_error(FENCE_ABSENT, "%s: %s is not attached at %s", link->dev, title, side_name);
 }
 
-int fence_qdisc_read(int ifindex, enum fence_qdisc *ret)
+int hook_check(const struct hook_link *link, const struct program programs[FENCE_SIDES_N])
 {
-    struct search search = {.ifindex = ifindex};
-    int r = read_list(RTM_GETQDISC, 0, visit_qdisc, &search);
-    if (r == 0) {
-        *ret = search.qdisc;
+    for (enum fence_side side = 0; side < count_used_sides(link); side++) {
+        int result = check_side(link, side, &programs[side]);
+        if (result != 0) {
+            return result;
+        }
     }
-    return r;
+    return 0;
+}
+
+/* A killed daemon of an old version may have left tc filters, which would drop the packets of VIPs forever.
+ * The packet fence's filters go last, because only they show that vipd has created the qdisc. */
+static int remove_leftover_filters(const struct hook_link *link)
+{
+    int err = TC_HOOK_OPS.detach(link, PROGRAM_BALANCER);
+    if (err) {
+        return err;
+    }
+    return TC_HOOK_OPS.detach(link, PROGRAM_FENCE);
+}
+
+int hook_attach(const struct hook_link *link, const struct program programs[FENCE_SIDES_N])
+{
+    fence_capture_libbpf_warnings();
+    for (enum fence_side side = 0; side < count_used_sides(link); side++) {
+        int err = link->ops->attach(link, side, &programs[side]);
+        if (err) {
+            return err;
+        }
+    }
+    if (link->ops == &TCX_HOOK_OPS) {
+        return remove_leftover_filters(link);
+    }
+    return 0;
+}
+
+static int detach_from_link(const char *dev, unsigned ifindex, void *ud)
+{
+    const enum program_kind *kind = ud;
+    const struct hook_link link = {.dev = dev, .ifindex = (int)ifindex};
+
+    int tcx_err = TCX_HOOK_OPS.detach(&link, *kind);
+    int tc_err = TC_HOOK_OPS.detach(&link, *kind);
+    return tc_err ? tc_err : tcx_err;
+}
+
+int hook_detach_everywhere(enum program_kind kind)
+{
+    int err = fence_each_link(detach_from_link, &kind);
+
+    tcx_record_prune();
+    return err;
 }

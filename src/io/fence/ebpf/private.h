@@ -17,13 +17,8 @@ struct fence
     struct port_rules port_rules; /* what the map `ports` has */
     _Atomic bool vips_set; /* The thread that attaches the programs reads this flag. */
     bool sealed; /* lease 0 for good */
-    int prog_fd[2][FENCE_SIDES_N]; /* [bare][side] */
-    uint32_t prog_id[2][FENCE_SIDES_N];
-    int first_fd[2][FENCE_SIDES_N]; /* those for tcx; 0: the kernel has none */
-    uint32_t first_id[2][FENCE_SIDES_N];
+    const struct hook_ops *hook_ops;
+    struct program programs[2][FENCE_SIDES_N]; /* [bare][side] */
 };
-
-/* fence_remove_all without asking for the lock. */
-[[nodiscard]] int fence_place_remove_everywhere(void);
 
 #endif

@@ -1,5 +1,4 @@
-/* Helpers around libbpf for the packet fence and the load balancer: error messages, map keys, counters and tc
- * filters. */
+/* Helpers around libbpf for the packet fence and the load balancer: error messages, map keys and counters. */
 
 #include "io/fence/ebpf/programs.h"
 
@@ -10,6 +9,13 @@
 #include <string.h>
 
 #include "io/fence/ebpf/verifier_log.h"
+
+const struct program_kind_info PROGRAM_KINDS[OWN_PROGRAM_KINDS_N] = {
+    [PROGRAM_FENCE] = {.title = "the packet fence", .name_prefix = "vipd_", .handle_base = 0x76697000},
+    [PROGRAM_BALANCER] = {.title = "the load balancer",
+                          .name_prefix = "vipd_balance",
+                          .handle_base = 0x76697100},
+};
 
 static _Thread_local char error_text[512];
 /* libbpf's first warning, or why the verifier rejected a program */
@@ -94,15 +100,34 @@ struct addr fence_key_to_addr(const struct fence_key *key)
     return addr;
 }
 
-int fence_get_program_id(const struct bpf_program *program, int *ret_fd, uint32_t *ret_id)
+enum program_kind program_classify_name(const char *name)
+{
+    enum program_kind found = PROGRAM_FOREIGN;
+
+    /* The last match counts, because the load balancer's prefix begins with that of the packet fence. */
+    for (enum program_kind kind = 0; kind < OWN_PROGRAM_KINDS_N; kind++) {
+        const char *prefix = PROGRAM_KINDS[kind].name_prefix;
+        if (strncmp(name, prefix, strlen(prefix)) == 0) {
+            found = kind;
+        }
+    }
+    return found;
+}
+
+int program_describe(const struct bpf_program *program, struct program *ret)
 {
     struct bpf_prog_info info = {0};
     uint32_t len = sizeof info;
+    int fd = bpf_program__fd(program);
 
-    *ret_fd = bpf_program__fd(program);
-    int err = bpf_obj_get_info_by_fd(*ret_fd, &info, &len);
-    *ret_id = info.id;
-    return fence_set_error_if_failed(err, "cannot read the id of the program %s", bpf_program__name(program));
+    int err = bpf_obj_get_info_by_fd(fd, &info, &len);
+    if (err) {
+        return fence_set_error_if_failed(err, "cannot read the id of the program %s",
+                                         bpf_program__name(program));
+    }
+    *ret = (struct program){
+        .kind = program_classify_name(info.name), .id = info.id, .fd = fd, .stand_in_fd = -1};
+    return 0;
 }
 
 int fence_sum_per_cpu_counters(int fd, const void *key, uint64_t *sums, size_t n)
@@ -145,53 +170,4 @@ int fence_each_link(int (*each)(const char *dev, unsigned ifindex, void *ud), vo
     }
     if_freenameindex(links);
     return first_err;
-}
-
-#define TC_HOOK(index, sides)                                                                                \
-    (&(struct bpf_tc_hook){                                                                                  \
-        .sz = sizeof(struct bpf_tc_hook), .ifindex = (int)(index), .attach_point = (sides)})
-#define TC_SIDE(side) ((side) == FENCE_IN ? BPF_TC_INGRESS : BPF_TC_EGRESS)
-
-int fence_filter_add(unsigned ifindex, enum fence_side side, const struct fence_filter *filter, int prog_fd)
-{
-    LIBBPF_OPTS(bpf_tc_opts, opts, .prog_fd = prog_fd, .flags = filter->prog_id ? BPF_TC_F_REPLACE : 0,
-                .handle = filter->handle, .priority = filter->priority);
-    return bpf_tc_attach(TC_HOOK(ifindex, TC_SIDE(side)), &opts);
-}
-
-int fence_filter_remove(unsigned ifindex, enum fence_side side, const struct fence_filter *filter)
-{
-    LIBBPF_OPTS(bpf_tc_opts, opts, .handle = filter->handle, .priority = filter->priority);
-    int err = bpf_tc_detach(TC_HOOK(ifindex, TC_SIDE(side)), &opts);
-    return err == -ENOENT ? 0 : err;
-}
-
-int fence_filter_choose(const char *dev, const struct fence_hook *hook, uint32_t handle, unsigned priority,
-                        struct fence_filter *ret)
-{
-    unsigned number = 0;
-
-    while (number < FENCE_HANDLES_MAX && has_bit(hook->handles_taken, (int)number)) {
-        number++;
-    }
-    while (priority <= FENCE_PRIORITIES_MAX && has_bit(hook->priorities_taken, (int)priority - 1)) {
-        priority++;
-    }
-    if (number == FENCE_HANDLES_MAX || priority > FENCE_PRIORITIES_MAX) {
-        return fence_set_error(-ENOSPC, "%s: other programs' tc filters use the first %d priorities", dev,
-                               FENCE_PRIORITIES_MAX);
-    }
-    *ret = (struct fence_filter){.handle = handle | number << 1, .priority = (uint16_t)priority};
-    return 0;
-}
-
-int fence_qdisc_create(unsigned ifindex)
-{
-    return bpf_tc_hook_create(TC_HOOK(ifindex, BPF_TC_INGRESS | BPF_TC_EGRESS));
-}
-
-int fence_qdisc_remove(unsigned ifindex)
-{
-    int err = bpf_tc_hook_destroy(TC_HOOK(ifindex, BPF_TC_INGRESS | BPF_TC_EGRESS));
-    return err == -ENOENT ? 0 : err;
 }

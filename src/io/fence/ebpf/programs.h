@@ -12,11 +12,15 @@
 #include "io/fence/ebpf/fence.h"
 #include "io/fence/ebpf/tcx.h"
 
-#define LO_IFINDEX 1 /* the index of `lo` in every network namespace */
+struct program_kind_info
+{
+    const char *title; /* what messages call the program */
+    /* A daemon recognises the programs of earlier ones by the next two members. Do not change them. */
+    const char *name_prefix;
+    uint32_t handle_base; /* the first handle of its tc filters */
+};
 
-/* The daemon recognises the load balancer of its previous run by this name and handle. Do not change them. */
-#define BALANCE_PROGRAM_PREFIX "vipd_balance"
-#define BALANCE_HANDLE_BASE 0x76697100u
+extern const struct program_kind_info PROGRAM_KINDS[OWN_PROGRAM_KINDS_N];
 
 /*
  * The maximum number of attempts to load an eBPF program. The kernel aborts the loading if the thread is
@@ -49,35 +53,14 @@ struct fence_key fence_key_from_addr(const struct addr *addr);
 /* Converts a key of the BPF maps to an address. */
 struct addr fence_key_to_addr(const struct fence_key *key);
 
-/* Gets the descriptor and the kernel's id of a loaded program. Returns 0 or a negative errno. The program
- * still owns the descriptor. */
-[[nodiscard]] int fence_get_program_id(const struct bpf_program *program, int *ret_fd, uint32_t *ret_id);
+/* Returns the kind of the program that has this name in the kernel. */
+enum program_kind program_classify_name(const char *name);
+
+/* Describes a loaded program, which still owns the descriptor. Returns 0 or a negative errno. */
+[[nodiscard]] int program_describe(const struct bpf_program *program, struct program *ret);
 
 /* Adds the `n` counters that a per-CPU map has for `key`, of all CPUs, to `sums`. A missing key adds nothing.
  * Returns 0 or a negative errno. */
 [[nodiscard]] int fence_sum_per_cpu_counters(int fd, const void *key, uint64_t *sums, size_t n);
-
-/* Attaches a program as a tc filter. If filter->prog_id is set, it replaces the existing filter with that
- * handle. Returns 0 or a negative errno. */
-[[nodiscard]] int fence_filter_add(unsigned ifindex, enum fence_side side, const struct fence_filter *filter,
-                                   int prog_fd);
-
-/* Removes a tc filter. Returns 0, even if the filter does not exist, or a negative errno. */
-[[nodiscard]] int fence_filter_remove(unsigned ifindex, enum fence_side side,
-                                      const struct fence_filter *filter);
-
-/*
- * Chooses the handle and priority for a new tc filter. It takes the first free handle from `handle` on, and
- * the first priority from `priority` on that is empty or has only filters of the same type as vipd's.
- * Returns 0 or -ENOSPC.
- */
-[[nodiscard]] int fence_filter_choose(const char *dev, const struct fence_hook *hook, uint32_t handle,
-                                      unsigned priority, struct fence_filter *ret);
-
-/* Creates the clsact qdisc of an interface. Returns 0, -EEXIST or another negative errno. */
-[[nodiscard]] int fence_qdisc_create(unsigned ifindex);
-
-/* Removes the clsact qdisc of an interface. Returns 0, even if there is none, or a negative errno. */
-[[nodiscard]] int fence_qdisc_remove(unsigned ifindex);
 
 #endif

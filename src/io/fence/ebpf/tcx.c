@@ -44,7 +44,7 @@ struct registered_program
 {
     int fd; /* -1 if the program is known only from its record */
     uint32_t id;
-    enum tcx_kind kind;
+    enum program_kind kind;
     bool own;              /* whether this run of the daemon has attached it */
     uint32_t successor_id; /* the own program that has replaced this earlier one on an interface, or 0 */
 };
@@ -58,31 +58,14 @@ static enum bpf_attach_type get_tcx_attach_type(enum fence_side side)
     return (enum bpf_attach_type)(side == FENCE_IN ? TCX_INGRESS : TCX_EGRESS);
 }
 
-static struct registered_program *find_registered_program(uint32_t id, enum tcx_kind kind)
+static struct registered_program *find_registered_program(uint32_t id)
 {
-    for (unsigned i = 0; i < n_registered; i++) {
-        if (registry[i].id == id && registry[i].kind == kind) {
-            return &registry[i];
+    FOR_FIRST(program, registry, n_registered) {
+        if (program->id == id) {
+            return program;
         }
     }
-    return NULL;
-}
-
-bool tcx_is_registered(uint32_t id, enum tcx_kind kind)
-{
-    return find_registered_program(id, kind) != NULL;
-}
-
-static const struct registered_program *find_program_of_any_kind(uint32_t id)
-{
-    const struct registered_program *fence = find_registered_program(id, TCX_FENCE);
-
-    return fence != NULL ? fence : find_registered_program(id, TCX_SERVICES);
-}
-
-static bool is_registered_as_any_kind(uint32_t id)
-{
-    return find_program_of_any_kind(id) != NULL;
+    return nullptr;
 }
 
 static void append_to_registry(const struct registered_program *program)
@@ -105,15 +88,12 @@ static int register_program(int fd, bool is_own, struct registered_program *ret)
     if (err < 0) {
         return err;
     }
-    if (strncmp(info.name, FENCE_PROGRAM_PREFIX, strlen(FENCE_PROGRAM_PREFIX)) != 0) {
+    *ret =
+        (struct registered_program){.id = info.id, .own = is_own, .kind = program_classify_name(info.name)};
+    if (ret->kind == PROGRAM_FOREIGN) {
         return -EINVAL;
     }
-    *ret = (struct registered_program){
-        .id = info.id,
-        .own = is_own,
-        .kind = strncmp(info.name, BALANCE_PROGRAM_PREFIX, strlen(BALANCE_PROGRAM_PREFIX)) == 0 ? TCX_SERVICES
-                                                                                                : TCX_FENCE};
-    const struct registered_program *existing = find_registered_program(info.id, ret->kind);
+    const struct registered_program *existing = find_registered_program(info.id);
     if (existing) {
         *ret = *existing;
         return 0;
@@ -143,41 +123,49 @@ unsigned tcx_get_own_programs(int *ret_fds, unsigned max)
     return n;
 }
 
-int tcx_list_programs(int ifindex, enum fence_side side, struct tcx_list *ret)
+int tcx_list_programs(int ifindex, enum fence_side side, struct hook_list *ret)
 {
+    uint32_t ids[HOOK_PROGRAMS_MAX] = {};
     struct tcx_query_args query = {.ifindex = (uint32_t)ifindex,
                                    .type = get_tcx_attach_type(side),
-                                   .ids = (uintptr_t)ret->ids,
-                                   .count = TCX_MAX};
+                                   .ids = (uintptr_t)ids,
+                                   .count = countof(ids)};
 
-    *ret = (struct tcx_list){0};
+    *ret = (struct hook_list){};
     if (syscall(SYS_bpf, BPF_PROG_QUERY, &query, sizeof query) < 0) {
         if (errno == ENOENT) {
             return 0;
         }
         return errno == EINVAL ? -EOPNOTSUPP : -errno;
     }
-    ret->n = query.count;
+    FOR_FIRST(id, ids, query.count) {
+        const struct registered_program *program = find_registered_program(*id);
+        ret->items[ret->n++] =
+            (struct attached_program){.kind = program ? program->kind : PROGRAM_FOREIGN, .id = *id};
+    }
     ret->revision = query.revision;
     return 0;
 }
 
 bool tcx_is_supported(void)
 {
-    struct tcx_list list;
-    return tcx_list_programs(LO_IFINDEX, FENCE_IN, &list) != -EOPNOTSUPP;
+    struct tcx_query_args query = {.ifindex = LO_IFINDEX, .type = TCX_INGRESS};
+
+    return syscall(SYS_bpf, BPF_PROG_QUERY, &query, sizeof query) == 0 || errno != EINVAL;
 }
 
-int tcx_find_position(const struct tcx_list *list, uint32_t id)
+static int find_position(const struct hook_list *list, uint32_t id)
 {
     for (unsigned i = 0; i < list->n; i++) {
-        if (list->ids[i] == id) {
+        if (list->items[i].id == id) {
             return (int)i;
         }
     }
     return -1;
 }
 
+/* Replaces `replaced` if its descriptor is known. Otherwise attaches the program after the one with the id
+ * `after`, or first if that is 0. */
 static int attach_tcx_program(int ifindex, enum fence_side side, int fd, uint32_t after,
                               const struct registered_program *replaced)
 {
@@ -200,7 +188,7 @@ static int attach_tcx_program(int ifindex, enum fence_side side, int fd, uint32_
 
 /* Detaches the program at a position of `list`, which needs no descriptor. Returns 0, -ESTALE or -ENOENT if
  * the hook has changed since it was listed, or another negative errno. */
-static int detach_at_position(int ifindex, enum fence_side side, const struct tcx_list *list, int position)
+static int detach_at_position(int ifindex, enum fence_side side, const struct hook_list *list, int position)
 {
     struct tcx_attach_args detachment = {.ifindex = (uint32_t)ifindex,
                                          .type = get_tcx_attach_type(side),
@@ -210,7 +198,7 @@ static int detach_at_position(int ifindex, enum fence_side side, const struct tc
     assert(position >= 0 && (unsigned)position < list->n);
     if (position > 0) {
         detachment.flags = TCX_FLAG_AFTER | TCX_FLAG_ID;
-        detachment.relative = list->ids[position - 1];
+        detachment.relative = list->items[position - 1].id;
     }
     if (syscall(SYS_bpf, BPF_PROG_DETACH, &detachment, sizeof detachment) < 0) {
         return -errno;
@@ -224,27 +212,22 @@ static bool is_concurrent_change(int err)
     return err == -ESTALE || err == -ENOENT || err == -EEXIST;
 }
 
-static int find_position_of_kind(const struct tcx_list *list, enum tcx_kind kind, uint32_t ignored_id)
+static int find_position_of_kind(const struct hook_list *list, enum program_kind kind, uint32_t ignored_id)
 {
     for (unsigned i = 0; i < list->n; i++) {
-        if (list->ids[i] != ignored_id && tcx_is_registered(list->ids[i], kind)) {
+        if (list->items[i].kind == kind && list->items[i].id != ignored_id) {
             return (int)i;
         }
     }
     return -1;
 }
 
-bool tcx_has_program(int ifindex, enum fence_side side, enum tcx_kind kind)
-{
-    struct tcx_list list;
-    return tcx_list_programs(ifindex, side, &list) == 0 && find_position_of_kind(&list, kind, 0) >= 0;
-}
-
 /* Detaches vipd's registered eBPF programs of one kind, except the one with the id `kept_id`. */
-static int detach_programs_of_kind(int ifindex, enum fence_side side, enum tcx_kind kind, uint32_t kept_id)
+static int detach_programs_of_kind(int ifindex, enum fence_side side, enum program_kind kind,
+                                   uint32_t kept_id)
 {
-    for (unsigned i = 0; i < TCX_MAX + ATTACH_TRIES_MAX; i++) {
-        struct tcx_list list;
+    for (unsigned i = 0; i < HOOK_PROGRAMS_MAX + ATTACH_TRIES_MAX; i++) {
+        struct hook_list list;
         int err = tcx_list_programs(ifindex, side, &list);
         if (err) {
             return err;
@@ -261,7 +244,24 @@ static int detach_programs_of_kind(int ifindex, enum fence_side side, enum tcx_k
     return -EAGAIN;
 }
 
-int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after)
+/* Attaches a program that is not at the hook yet. One of its kind in that position is replaced. */
+static int insert_program(int ifindex, enum fence_side side, const struct hook_list *list, int place,
+                          const struct registered_program *own)
+{
+    uint32_t after = place > 0 ? list->items[place - 1].id : 0;
+    struct registered_program *replaced = nullptr;
+
+    if ((unsigned)place < list->n && list->items[place].kind == own->kind) {
+        replaced = find_registered_program(list->items[place].id);
+    }
+    int err = attach_tcx_program(ifindex, side, own->fd, after, replaced);
+    if (err == 0 && replaced && replaced->fd >= 0 && !replaced->own) {
+        replaced->successor_id = own->id;
+    }
+    return err;
+}
+
+static int place_program(const struct hook_link *link, enum fence_side side, int fd)
 {
     struct registered_program own;
 
@@ -274,41 +274,26 @@ int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after
     if (err) {
         return err;
     }
-    /*
-     * Each iteration lists the programs at the tcx hook and makes one change, until the program is in the
-     * requested position.
-     */
+    /* Each iteration lists the programs and makes one change, until the program is in its place. */
     for (unsigned i = 0; i < ATTACH_TRIES_MAX; i++) {
-        struct tcx_list list;
-        err = tcx_list_programs(ifindex, side, &list);
-        if (err < 0) {
+        struct hook_list list;
+        err = tcx_list_programs(link->ifindex, side, &list);
+        if (err) {
             return err;
         }
-        int desired_position = 0;
-        if (after) {
-            int after_position = tcx_find_position(&list, after);
-            if (after_position < 0) {
-                return -ENOENT;
-            }
-            desired_position = after_position + 1;
+        int place = hook_find_place(link, &list, own.kind);
+        if (place < 0) {
+            return -ENOENT;
         }
-
-        int position = tcx_find_position(&list, own.id);
-        if (position == desired_position) {
-            return detach_programs_of_kind(ifindex, side, own.kind, own.id);
+        int position = find_position(&list, own.id);
+        if (position == place) {
+            return detach_programs_of_kind(link->ifindex, side, own.kind, own.id);
         }
         if (position >= 0) {
             /* A program cannot be attached twice, so it has to leave the wrong position first. */
-            err = detach_at_position(ifindex, side, &list, position);
+            err = detach_at_position(link->ifindex, side, &list, position);
         } else {
-            struct registered_program *replaced = NULL;
-            if ((unsigned)desired_position < list.n) {
-                replaced = find_registered_program(list.ids[desired_position], own.kind);
-            }
-            err = attach_tcx_program(ifindex, side, own.fd, after, replaced);
-            if (err == 0 && replaced != NULL && replaced->fd >= 0 && !replaced->own) {
-                replaced->successor_id = own.id;
-            }
+            err = insert_program(link->ifindex, side, &list, place, &own);
         }
         if (err && !is_concurrent_change(err)) {
             return err;
@@ -317,37 +302,74 @@ int tcx_attach_program(int ifindex, enum fence_side side, int fd, uint32_t after
     return -EAGAIN;
 }
 
-static bool begins_with_fence(const struct tcx_list *list)
+static int place_stand_in_if_needed(const struct hook_link *link, enum fence_side side,
+                                    const struct program *program)
 {
-    return list->n > 0 && tcx_is_registered(list->ids[0], TCX_FENCE);
+    struct hook_list list;
+
+    if (program->stand_in_fd < 0) {
+        return 0;
+    }
+    int err = tcx_list_programs(link->ifindex, side, &list);
+    if (err) {
+        return err;
+    }
+    int position = find_position(&list, program->id);
+    if (position < 0 || position == hook_find_place(link, &list, program->kind)) {
+        return 0;
+    }
+    return place_program(link, side, program->stand_in_fd);
 }
 
-bool tcx_is_fence_first(int ifindex)
+static int attach_program(const struct hook_link *link, enum fence_side side, const struct program *program)
 {
-    for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
-        struct tcx_list list;
-        if (tcx_list_programs(ifindex, side, &list) != 0 || !begins_with_fence(&list)) {
-            return false;
-        }
+    int err = place_stand_in_if_needed(link, side, program);
+    if (err == 0) {
+        err = place_program(link, side, program->fd);
     }
-    return true;
+    return fence_set_error_if_failed(err, "%s: cannot attach %s by tcx", link->dev,
+                                     PROGRAM_KINDS[program->kind].title);
 }
+
+static int detach_programs(const struct hook_link *link, enum program_kind kind)
+{
+    struct hook_list list;
+
+    int err = tcx_list_programs(link->ifindex, FENCE_IN, &list);
+    /* Where bpf() is refused, vipd cannot have attached a program either. */
+    if (err == -EOPNOTSUPP || err == -EPERM || err == -ENOSYS) {
+        return 0;
+    }
+    for (enum fence_side side = 0; side < FENCE_SIDES_N && err == 0; side++) {
+        err = detach_programs_of_kind(link->ifindex, side, kind, 0);
+    }
+    return fence_set_error_if_failed(err, "%s: cannot detach %s", link->dev, PROGRAM_KINDS[kind].title);
+}
+
+static int list_programs(const struct hook_link *link, enum fence_side side, struct hook_list *ret)
+{
+    int err = tcx_list_programs(link->ifindex, side, ret);
+
+    return fence_set_error_if_failed(err, "%s: cannot read its tcx programs", link->dev);
+}
+
+const struct hook_ops TCX_HOOK_OPS = {
+    .noun = "tcx program", .list = list_programs, .attach = attach_program, .detach = detach_programs};
 
 /* A successor needs no new record, because it has got one when it was first attached. */
 static bool repeat_replacements_on_side(int ifindex, enum fence_side side)
 {
-    struct tcx_list list;
+    struct hook_list list;
 
-    if (tcx_list_programs(ifindex, side, &list) != 0 || !begins_with_fence(&list)) {
+    if (tcx_list_programs(ifindex, side, &list) != 0 || hook_find_kind(&list, PROGRAM_FENCE) != 0) {
         return false;
     }
-    FOR_FIRST(id, list.ids, list.n) {
-        const struct registered_program *earlier = find_program_of_any_kind(*id);
+    FOR_FIRST(program, list.items, list.n) {
+        const struct registered_program *earlier = find_registered_program(program->id);
         if (earlier == NULL) {
             continue;
         }
-        const struct registered_program *successor =
-            find_registered_program(earlier->successor_id, earlier->kind);
+        const struct registered_program *successor = find_registered_program(earlier->successor_id);
         if (successor == NULL || attach_tcx_program(ifindex, side, successor->fd, 0, earlier) != 0) {
             return false;
         }
@@ -365,12 +387,12 @@ unsigned tcx_count_programs(int ifindex)
     unsigned n_programs = 0;
 
     for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
-        struct tcx_list list;
+        struct hook_list list;
         if (tcx_list_programs(ifindex, side, &list) != 0) {
             return 0;
         }
-        FOR_FIRST(id, list.ids, list.n) {
-            if (is_registered_as_any_kind(*id)) {
+        FOR_FIRST(program, list.items, list.n) {
+            if (program->kind != PROGRAM_FOREIGN) {
                 n_programs++;
             }
         }
@@ -384,33 +406,18 @@ bool tcx_may_open_programs(void)
     return bpf_prog_get_fd_by_id(0) != -EPERM;
 }
 
-int tcx_detach_programs(int ifindex, enum fence_side side, enum tcx_kind kind)
-{
-    struct tcx_list list;
-
-    int err = tcx_list_programs(ifindex, side, &list);
-    /* Where bpf() is refused, vipd cannot have attached a program either. */
-    if (err == -EOPNOTSUPP || err == -EPERM || err == -ENOSYS) {
-        return 0;
-    }
-    if (err) {
-        return err;
-    }
-    return detach_programs_of_kind(ifindex, side, kind, 0);
-}
-
 static int register_programs_of_link(const char *dev, unsigned ifindex, void *ud)
 {
     for (enum fence_side side = 0; side < FENCE_SIDES_N; side++) {
-        struct tcx_list list;
+        struct hook_list list;
         if (tcx_list_programs((int)ifindex, side, &list) != 0) {
             return 0;
         }
-        FOR_FIRST(id, list.ids, list.n) {
-            if (is_registered_as_any_kind(*id)) {
+        FOR_FIRST(program, list.items, list.n) {
+            if (program->kind != PROGRAM_FOREIGN) {
                 continue;
             }
-            AUTO_CLOSE int fd = bpf_prog_get_fd_by_id(*id);
+            AUTO_CLOSE int fd = bpf_prog_get_fd_by_id(program->id);
             if (fd >= 0) {
                 tcx_register_program(fd);
             }
@@ -427,7 +434,7 @@ static void register_recorded_programs(void)
         return;
     }
     FOR_FIRST(record, records.items, records.n) {
-        if (!is_registered_as_any_kind(record->id)) {
+        if (!find_registered_program(record->id)) {
             append_to_registry(
                 &(struct registered_program){.fd = -1, .id = record->id, .kind = record->kind});
         }

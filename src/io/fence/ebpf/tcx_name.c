@@ -8,8 +8,9 @@
 #include <string.h>
 
 /* A name begins with "lo", because network managers also match alternative names with patterns like "v*". */
-static const char *const PREFIXES[] = {[TCX_FENCE] = "lo-vipd-fence-", [TCX_SERVICES] = "lo-vipd-balance-"};
-static_assert(countof(PREFIXES) == TCX_KINDS_N, "every kind of program has a prefix");
+static const char *const PREFIXES[] = {
+    [PROGRAM_FENCE] = "lo-vipd-fence-", [PROGRAM_BALANCER] = "lo-vipd-balance-"};
+static_assert(countof(PREFIXES) == OWN_PROGRAM_KINDS_N, "every kind of program has a prefix");
 
 void tcx_name_format(const struct tcx_record *record, char ret[TCX_NAME_SIZE])
 {
@@ -24,7 +25,7 @@ bool tcx_name_parse(const char *name, struct tcx_record *ret)
     }
     /* The comparison below rejects an overflow, and any other character than a digit. */
     uint32_t id = (uint32_t)strtoul(last_hyphen + 1, NULL, 10);
-    for (enum tcx_kind kind = 0; kind < TCX_KINDS_N; kind++) {
+    for (enum program_kind kind = 0; kind < OWN_PROGRAM_KINDS_N; kind++) {
         const struct tcx_record record = {.kind = kind, .id = id};
         char expected[TCX_NAME_SIZE];
         tcx_name_format(&record, expected);

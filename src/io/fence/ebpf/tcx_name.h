@@ -4,13 +4,13 @@
 /* Formats and parses the names by which tcx_record.h records programs, such as "lo-vipd-fence-812". Later
  * versions of vipd read these names, so their form must not change. */
 
-#include "io/fence/ebpf/tcx.h"
+#include "io/fence/ebpf/hook.h"
 
 #define TCX_NAME_SIZE 32
 
 struct tcx_record
 {
-    enum tcx_kind kind;
+    enum program_kind kind;
     uint32_t id; /* the kernel's id of the program */
 };
 

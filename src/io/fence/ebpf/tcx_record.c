@@ -74,13 +74,13 @@ static int exclude_programs_of_link(const char *dev, unsigned ifindex, void *ud)
     struct tcx_records *unused = ud;
 
     for (enum fence_side side = 0; side < FENCE_SIDES_N && unused->n > 0; side++) {
-        struct tcx_list list;
+        struct hook_list list;
         int err = tcx_list_programs((int)ifindex, side, &list);
         if (err) {
             return err == -ENODEV ? 0 : err;
         }
-        FOR_FIRST(id, list.ids, list.n) {
-            remove_from_list(unused, *id);
+        FOR_FIRST(program, list.items, list.n) {
+            remove_from_list(unused, program->id);
         }
     }
     return 0;
