@@ -129,7 +129,7 @@ static int refuse_unknown_command(struct cli *cli, const char *first, const char
     char name[WORDS_NAME_SIZE], suggestion[NEAR_HINT_SIZE];
 
     if (words_is_other_tool(first)) {
-        return complain(cli, ERROR_INVALID_ARGUMENT, "vipctl --help lists the commands, and docs/recipes/commands-of-other-tools.md has the equivalents",
+        return complain(cli, ERROR_INVALID_ARGUMENT, "vipctl --help lists the commands, and docs/start/tasks.md has the equivalents",
                         "there is no command \"%s\"", first);
     }
     const char *similar = words_find_similar_command(first, second, name);
