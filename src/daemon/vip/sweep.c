@@ -14,7 +14,7 @@ struct sweep_request
 {
     bool keeps_source_routes;
     size_t n_digests;
-    uint64_t digests[];
+    uint64_t digests[] __attribute__((counted_by(n_digests)));
 };
 
 static int compare_digests(const void *a, const void *b)

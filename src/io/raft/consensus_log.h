@@ -11,7 +11,7 @@ struct consensus_blob
 {
     unsigned refs;
     size_t len;
-    alignas(8) uint8_t data[];
+    alignas(8) uint8_t data[] __attribute__((counted_by(len)));
 };
 
 struct consensus_slot

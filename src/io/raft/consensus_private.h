@@ -45,7 +45,7 @@ struct consensus_letter
     uint64_t to;
     uint64_t after; /* number of the job that must be on disk before; 0 = none */
     size_t len;
-    uint8_t frame[];
+    uint8_t frame[] __attribute__((counted_by(len)));
 };
 
 /* Until the first election of a run. */

@@ -44,7 +44,7 @@ struct store_value
     bool damaged;
     char key[STORE_KEY_MAX + 1];
     size_t len;
-    uint8_t data[];
+    uint8_t data[] __attribute__((counted_by(len)));
 };
 
 struct store_deferred
