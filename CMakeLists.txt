@@ -85,7 +85,7 @@ target_include_directories(vipd_options INTERFACE ${PROJECT_SOURCE_DIR}/src ${PR
 target_compile_definitions(vipd_options INTERFACE _GNU_SOURCE VIPD_VERSION="${VIPD_VERSION}$<$<BOOL:$<TARGET_PROPERTY:VIPD_NEXT>>:+1>"
   VIPD_PRETEND_FORMAT=$<BOOL:$<TARGET_PROPERTY:VIPD_NEXT>>)
 target_compile_options(vipd_options INTERFACE -Wall -Wextra -Wshadow -Wconversion -Wswitch-enum -Wvla
-  -Wmissing-prototypes -Wno-unused-parameter -Werror=implicit-function-declaration -Werror=unused-result)
+  -Wmissing-prototypes -Wno-unused-parameter -Werror=unused-result)
 # Structs are compared and sent as bytes, so an initialiser must also clear their padding and the rest of their unions.
 add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=all>)
 # The packages need a build id, and no dependency on an unused library. Only some builds of GCC have these defaults.
@@ -97,17 +97,25 @@ if(VIPD_SANITIZE)
   # More than 200 programs are linked, which lld does fastest. The sanitizers' data has so many pointers that a program
   # at a fixed address is also linked and started much sooner.
   find_program(VIPD_LLD ld.lld)
-  set(fast_link_options $<$<BOOL:${VIPD_LLD}>:-fuse-ld=lld> $<$<NOT:$<BOOL:${VIPD_HARDEN}>>:-no-pie>)
-  target_link_options(vipd_options INTERFACE "$<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:${fast_link_options}>")
+  if(VIPD_LLD AND NOT CMAKE_LINKER_TYPE)
+    set(CMAKE_LINKER_TYPE LLD)
+  endif()
+  if(NOT VIPD_HARDEN)
+    target_link_options(vipd_options INTERFACE $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
+  endif()
 endif()
 if(VIPD_SANITIZE_THREADS)
   target_compile_options(vipd_options INTERFACE -fsanitize=thread)
   target_link_options(vipd_options INTERFACE -fsanitize=thread)
 endif()
-if(VIPD_HARDEN)
-  target_compile_options(vipd_options INTERFACE -fstack-protector-strong -fstack-clash-protection $<$<NOT:$<BOOL:$<TARGET_PROPERTY:POSITION_INDEPENDENT_CODE>>>:-fPIE>
-    $<$<NOT:$<BOOL:${VIPD_SANITIZE}>>:-U_FORTIFY_SOURCE> $<$<NOT:$<BOOL:${VIPD_SANITIZE}>>:-D_FORTIFY_SOURCE=2>)
-  target_link_options(vipd_options INTERFACE -Wl,-z,relro,-z,now -Wl,-z,noexecstack $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-pie>)
+if(VIPD_HARDEN AND CMAKE_C_COMPILER_ID STREQUAL GNU)
+  # The shared library and the unit tests override a part of it on purpose, which needs no warning.
+  target_compile_options(vipd_options INTERFACE -fhardened -Wno-hardened $<$<BOOL:${VIPD_SANITIZE}>:-U_FORTIFY_SOURCE>)
+  target_link_options(vipd_options INTERFACE -fhardened -Wno-hardened -Wl,-z,noexecstack)
+elseif(VIPD_HARDEN) # Clang has no such option, and makes position-independent programs by default.
+  target_compile_options(vipd_options INTERFACE -fstack-protector-strong -fstack-clash-protection -ftrivial-auto-var-init=zero
+    $<$<NOT:$<BOOL:${VIPD_SANITIZE}>>:-D_FORTIFY_SOURCE=3>)
+  target_link_options(vipd_options INTERFACE -Wl,-z,relro,-z,now,-z,noexecstack)
 endif()
 if(CMAKE_SIZEOF_VOID_P EQUAL 4) # Without this, stat() and readdir() fail on file systems with large inode numbers.
   target_compile_definitions(vipd_options INTERFACE _FILE_OFFSET_BITS=64)

@@ -56,7 +56,8 @@ static const char *classify_held_vip(const struct api_call *call, int slot)
 
 const char *api_get_vip_cause(const struct api_call *call, int slot, enum vip_state state)
 {
-    struct conditions list;
+    /* A hardened build would clear this large list for each VIP. */
+    struct conditions list __attribute__((uninitialized));
 
     if (state == VIP_HELD) {
         return classify_held_vip(call, slot);

@@ -316,7 +316,7 @@ int stream_accept(struct stream *stream, uv_stream_t *server, uint32_t user_time
 static int seal_record(struct stream *stream, const uint8_t header[FRAME_HEADER], const uint8_t **data, size_t *len,
                        bool first)
 {
-    uint8_t record[TLS_RECORD_MAX];
+    uint8_t record[TLS_RECORD_MAX] __attribute__((uninitialized)); /* It is too large to clear for each message. */
     size_t room = TLS_RECORD_MAX - (first ? FRAME_HEADER : 0);
     size_t n = MIN(*len, room);
     const uint8_t *plain = *data;

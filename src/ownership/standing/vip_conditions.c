@@ -246,7 +246,8 @@ void conditions_list_for_vip(const struct core *core, int vip, time_ns now, stru
 
 enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, char ret_why[192])
 {
-    struct conditions list;
+    /* A hardened build would clear this large list for each VIP. */
+    struct conditions list __attribute__((uninitialized));
 
     ret_why[0] = '\0';
     if (state_held(core, vip, now)) {
