@@ -507,7 +507,6 @@ const char *reason_text(enum reason reason);
 const char *node_status_text(enum node_status status);
 const char *node_role_text(enum node_role role);
 const char *node_wish_text(enum node_wish wish); /* "auto", "voter", "spare" */
-const char *history_kind_text(enum history_kind kind);
 #define MAC_TEXT_SIZE 18
 /* "02:00:5e:10:00:01"; returns ret. */
 const char *mac_format(const uint8_t mac[MAC_SIZE], char ret[MAC_TEXT_SIZE]);

@@ -94,6 +94,17 @@ def list_array_rows(file, name):
         yield unwrap_comment(comment), designator, text
 
 
+def list_catalogue_rows(source):
+    """Yields the manual's comment, which may be empty, and the arguments of each row X(...)."""
+    comment = ""
+    for match in re.finditer(rf"{MANUAL_COMMENT}|^X(?=\()", source, re.MULTILINE):
+        if match[1]:
+            comment = unwrap_comment(match[1])
+        else:
+            yield comment, split_list(source[match.end():])
+            comment = ""
+
+
 def name_fields(items, positions):
     """Returns the items of an initializer by the names of their fields. `positions` names the first fields of the struct."""
     fields = dict(zip(positions, (item for item in items if not item.startswith(".")), strict=False))

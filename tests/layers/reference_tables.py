@@ -15,7 +15,7 @@ from c_source import (
     evaluate_constant,
     evaluate_string,
     format_duration,
-    list_array_rows,
+    list_catalogue_rows,
     name_fields,
     read_source,
     split_list,
@@ -30,8 +30,6 @@ EVENT_PLACEHOLDERS = {"$": "NAME", "@": "NODE", "#": "MAC", "^": "BACKEND"}
 
 # Each entry has a table of the page, a source file, and the array or function in it that defines codes.
 DEFINITIONS = [
-    ("errors", "base/error_cause.c", "CAUSES"),
-    ("problems", "base/problem_cause.c", "CAUSES"),
     ("stopped maintenance", "api/cluster/maintenance.c", "STOP_CAUSE_WORDS"),
     ("vips", "api/request/vip_cause.c", "classify_held_vip"),
     ("vips", "api/request/vip_cause.c", "UNREACHABLE_CODES"),
@@ -64,13 +62,20 @@ def list_defined_causes():
     """Yields (table, code, meaning or None). The comments above a line describe its codes, in the same order."""
     for table, file, name in DEFINITIONS:
         meanings = []
-        body = re.sub(rf"(\[PROBLEM_\w+\] = \{{{CODE}), [^,]+", r"\1", read_definition(file, name))  # A category is no code.
-        for comment, code, exit_code in re.findall(rf"{MANUAL_COMMENT}|{CODE}(?:, (\d))?", body):
+        for comment, code in re.findall(rf"{MANUAL_COMMENT}|{CODE}", read_definition(file, name)):
             if comment:
                 meanings.append(unwrap_comment(comment))
             else:
-                yield f"{table} {exit_code}".strip(), code, meanings.pop(0) if meanings else None
+                yield table, code, meanings.pop(0) if meanings else None
         assert not meanings, f"{file}: no cause follows the comment {meanings[0]!r}"
+
+
+def list_catalogue_causes():
+    """Yields the same for errors, which have a table for each exit code, and for problems."""
+    for comment, (_, word, exit_code) in list_catalogue_rows(read_source("base/error_catalogue.h")):
+        yield f"errors {exit_code}", evaluate_string(word), comment
+    for comment, (_, word, *_) in list_catalogue_rows(read_source("base/problem_catalogue.h")):
+        yield "problems", evaluate_string(word), comment
 
 
 def list_condition_rows():
@@ -94,7 +99,7 @@ def list_condition_causes():
 
 def make_cause_tables():
     causes = collections.defaultdict(list)
-    for table, code, meaning in [*list_condition_causes(), *list_defined_causes()]:
+    for table, code, meaning in [*list_condition_causes(), *list_catalogue_causes(), *list_defined_causes()]:
         causes[table, code] += [meaning] if meaning else []
 
     tables = collections.defaultdict(lambda: ["| Cause | Meaning |", "|---|---|"])
@@ -105,17 +110,14 @@ def make_cause_tables():
 
 
 def make_metric_tables():
-    body = read_definition("base/metric.c", "METRICS")
-    row = rf'(?:{MANUAL_COMMENT}\s*)?\[METRIC_\w+\] = \{{"(\w+)", "(\w+)", "([\w,]*)",((?:\s*"[^"]*")+)\}}'
-    assert len(re.findall(row, body)) == body.count("[METRIC_"), "a row of METRICS has an unknown form"
-
     tables = {}
-    for section in body.split("/* Table: ")[1:]:
+    for section in read_source("base/metric_catalogue.h").split("/* Table: ")[1:]:
         lines = ["| Metric | Type | Meaning |", "|---|---|---|"]
-        for comment, name, kind, labels, strings in re.findall(row, section):
+        for comment, (_, *strings) in list_catalogue_rows(section):
+            name, kind, labels, help_text = map(evaluate_string, strings)
             series = f"vipd_{name}{{{labels}}}" if labels else f"vipd_{name}"
-            meaning = "".join(re.findall(r'"([^"]*)"', strings)) + " " + unwrap_comment(comment)
-            lines.append(f"| `{series}` | {kind} | {meaning.strip()} |")
+            meaning = f"{help_text} {comment}".strip()
+            lines.append(f"| `{series}` | {kind} | {meaning} |")
         tables[section.partition(" */")[0]] = lines
     return tables
 
@@ -125,16 +127,17 @@ def list_alert_rules():
     source = read_source("base/problem_cause.c")
     names = dict(re.findall(r'#define (ALERT_NAME_\w+) ("\w+")', read_source("base/problem_cause.h")))
     macros = {name: (parameters, body) for name, parameters, body in re.findall(r"#define (\w+)(?:\((.*?)\))?[\s\\]+\{([^\n]*)", source)}
-    for word, row in re.findall(rf" \[PROBLEM_\w+\] = \{{{CODE}, [^,]+,\s+\{{?(.*)", source):
-        name, _, arguments = row.rstrip(",}").partition("(")
-        fields = row.split(", ")
+    for _, (_, word, _, rule) in list_catalogue_rows(read_source("base/problem_catalogue.h")):
+        name, bracket, arguments = rule.partition("(")
         if name in macros:
             parameters, body = macros[name]
-            values = dict(zip(parameters.split(", "), arguments.rstrip(")").split(", ")))
+            values = dict(zip(parameters.split(", "), split_list(bracket + arguments))) if parameters else {}
             fields = [values.get(field, field) for field in body.rstrip("}").split(", ")]
+        else:
+            fields = split_list(rule)
         if fields[0] != "ALERT_SOURCE_NONE":
-            severity, alert, delay_s = (field.rstrip(",") for field in fields[1:4])
-            yield word, severity.removeprefix("SEVERITY_").lower(), names.get(alert, alert).strip('"'), int(delay_s)
+            severity, alert, delay_s = fields[1:4]
+            yield evaluate_string(word), severity.removeprefix("SEVERITY_").lower(), names.get(alert, alert).strip('"'), int(delay_s)
 
 
 def make_alert_tables():
@@ -156,13 +159,13 @@ def describe_delivery(flags):
 
 
 def make_event_tables():
-    words = dict(re.findall(rf"case (HISTORY_\w+):\s+return {CODE}", read_source("table/texts.c")))
     rows = {}
-    for comment, kind, text in list_array_rows("api/events/event.c", "EVENT_KINDS"):
-        fields = name_fields(split_list(text), [])
+    for comment, items in list_catalogue_rows(read_source("base/event_catalogue.h")):
+        fields = name_fields(items, ["name", "word"])
+        word = evaluate_string(fields["word"])
         meaning = comment or format_sentence(evaluate_string(fields["message"]).translate(str.maketrans(EVENT_PLACEHOLDERS)))
         severity = fields.get("severity", "info").removeprefix("SEVERITY_").lower()
-        rows[words[kind]] = f"| `{words[kind]}` | {severity} | {describe_delivery(fields.get('flags', ''))} | {meaning} |"
+        rows[word] = f"| `{word}` | {severity} | {describe_delivery(fields.get('flags', ''))} | {meaning} |"
     return {"events": ["| Kind | Severity | Sent | Meaning |", "|---|---|---|---|", *(rows[word] for word in sorted(rows))]}
 
 

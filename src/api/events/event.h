@@ -12,35 +12,6 @@
 /* A search for the start or the cause of an event reads at most this many entries of the history. */
 #define API_HISTORY_SEARCH_ENTRIES_MAX 4096
 
-enum event_flags
-{
-    /* The event is sent in notifications. Internal steps of the leader and redundant events are not. */
-    EVENT_NOTIFIED = 1,
-    EVENT_OF_VIP = 2,  /* The event's subject is a VIP. */
-    EVENT_ON_NODE = 4, /* The event's row in the history names a node. */
-    /* The event starts or ends a problem. Notifications report the problem by its alert. */
-    EVENT_BEGINS_PROBLEM = 8,
-    EVENT_ENDS_PROBLEM = 16,
-    EVENT_OF_SERVICE =
-        32, /* The event's subject is a service, and filters treat it as one of the service's VIPs. */
-};
-
-/* The static properties of one kind of history event. */
-struct event_kind
-{
-    /* The template of the message, or NULL if a function writes the message. In a template, $ stands for the
-     * subject, @ for the node, # for the conflicting host's MAC address, and ^ for the entry's detail
-     * string. */
-    const char *message;
-    enum event_flags flags;
-    enum severity severity;
-    const char *alert; /* the alert's name in Alertmanager, or NULL for "VipdEvent" */
-    const char *label; /* the Alertmanager label for the subject, or NULL for no such label */
-};
-
-/* This table has a row for each value of enum history_kind. */
-extern const struct event_kind EVENT_KINDS[];
-
 /*
  * Writes the message for `entry` to `ret`, without a full stop. `detail` is the result of
  * table_history_was() for the entry, such as a VIP's former name, or "". `planned` is true if a node left or

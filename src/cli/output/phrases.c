@@ -3,6 +3,7 @@
 #include "cli/output/phrases.h"
 
 #include "base/buffer.h"
+#include "base/event_kind.h"
 
 struct phrase
 {
@@ -33,97 +34,6 @@ static const struct phrase MOVE_FAULTS[] = {
     {"cannot-forward-services", "no load balancer"},
 };
 
-static const struct phrase EVENT_KINDS[] = {
-    {"found", "cluster created"},
-    {"recover", "cluster recovered"},
-    {"takeover", "takeover"},
-    {"split-brain", "split brain"},
-    {"changes-saved", "changes saved in a file"},
-    {"settings", "settings changed"},
-    {"apply", "document applied"},
-    {"rebalance", "rebalance"},
-    {"timing", "timing changed"},
-    {"format", "new data format"},
-    {"vip-add", "VIP added"},
-    {"vip-set", "VIP changed"},
-    {"vip-delete", "VIP deleted"},
-    {"move", "move"},
-    {"outage", "outage"},
-    {"refused", "address refused"},
-    {"accepted", "address accepted"},
-    {"repaired", "routing repaired"},
-    {"unit-fails", "unit failed"},
-    {"unit-runs", "unit recovered"},
-    {"not-serving", "not serving"},
-    {"not-serving-end", "outage ended"},
-    {"unreached", "VIP unreachable"},
-    {"reached", "VIP reachable"},
-    {"conflict-taken", "address in use"},
-    {"conflict-defended", "address defended"},
-    {"conflict-yielded", "address yielded"},
-    {"conflict-end", "conflict resolved"},
-    {"undo", "undo started"},
-    {"undo-failed", "undo failed"},
-    {"node-add", "node added"},
-    {"node-set", "node changed"},
-    {"node-remove", "removal started"},
-    {"node-gone", "node removed"},
-    {"voter", "became voter"},
-    {"no-voter", "no longer voter"},
-    {"leader", "became leader"},
-    {"fence", "lease withdrawn"},
-    {"clear", "lease expired"},
-    {"admit", "node in service"},
-    {"drain", "node drained"},
-    {"undrain", "node undrained"},
-    {"leave", "node stopping"},
-    {"return", "node restarted"},
-    {"links", "links changed"},
-    {"fence-refused", "no packet fence"},
-    {"fence-loaded", "packet fence OK"},
-    {"services-refused", "no load balancer"},
-    {"services-accepted", "load balancer OK"},
-    {"service-add", "service added"},
-    {"service-set", "service changed"},
-    {"service-delete", "service deleted"},
-    {"service-drain", "backend drained"},
-    {"service-undrain", "backend undrained"},
-    {"backend-fails", "backend down"},
-    {"backend-passes", "backend up"},
-    {"backend-role", "backend has role"},
-    {"service-down", "service down"},
-    {"service-up", "service up"},
-    {"service-split", "role duplicated"},
-    {"service-split-end", "duplicate resolved"},
-    {"check-set", "check saved"},
-    {"check-delete", "check deleted"},
-    {"check-fails", "check failed"},
-    {"check-passes", "check passed"},
-    {"role-gained", "role gained"},
-    {"role-lost", "role lost"},
-    {"role-missing", "role missing"},
-    {"role-missing-end", "role restored"},
-    {"role-split", "role duplicated"},
-    {"role-split-end", "duplicate resolved"},
-    {"role-unbarred", "bar ended"},
-    {"vip-pause", "VIP paused"},
-    {"vip-resume", "VIP resumed"},
-    {"notify-add", "notification added"},
-    {"notify-set", "notification changed"},
-    {"notify-delete", "notification deleted"},
-    {"notify-test", "test message"},
-    {"notify-lost", "message lost"},
-    {"maintenance", "maintenance started"},
-    {"maintenance-drained", "node drained"},
-    {"maintenance-command", "command finished"},
-    {"maintenance-node", "node in service"},
-    {"maintenance-failed", "maintenance failed"},
-    {"maintenance-pause", "maintenance paused"},
-    {"maintenance-resume", "maintenance resumed"},
-    {"maintenance-abort", "maintenance aborted"},
-    {"maintenance-end", "maintenance finished"},
-};
-
 static const struct phrase CONFLICT_OUTCOMES[] = {
     {"taken", "already has the address"},
     {"defended", "announces the address, which vipd defends"},
@@ -152,7 +62,14 @@ const char *phrase_for_move_reason(const struct vipd_value *row)
 
 const char *phrase_for_event_kind(const struct vipd_value *event)
 {
-    return find_phrase(EVENT_KINDS, countof(EVENT_KINDS), get_text(event, "kind"));
+    const char *word = get_text(event, "kind");
+
+    FOR_FIRST(kind, EVENT_KINDS, HISTORY_KINDS_N) {
+        if (streq(kind->word, word)) {
+            return kind->phrase;
+        }
+    }
+    return word;
 }
 
 const char *phrase_for_conflict_outcome(const struct vipd_value *conflict)

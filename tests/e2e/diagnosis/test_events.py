@@ -10,14 +10,11 @@ import signal
 import struct
 import subprocess
 import termios
-from pathlib import Path
 
 import pytest
 from cluster import CALM, NOT_FOUND, PATIENCE_S, UNSAFE, VIPCTL, Cluster, wait_until
 from event_follower import Follower
 
-TOP = Path(__file__).resolve().parents[3]
-TEXTS, SENTENCES = TOP / "src/table/texts.c", TOP / "src/api/events/event.c"
 ADDRESS, ADDRESS6 = "10.77.1.1", "fd77::1:1"
 
 
@@ -178,20 +175,6 @@ def test_tables_use_plain_words_and_json_uses_codes(cluster):
     assert " cluster created " in a.vipctl_raw("history").stdout
     assert a.vipctl("vip", "show", "web")["reason"] == "manual"
     assert "found" in {row["kind"] for row in a.vipctl("history")}
-
-
-def test_every_kind_has_a_phrase_for_tables():
-    kinds = set(re.findall(r'case HISTORY_\w+:\n +return "([\w-]+)"', TEXTS.read_text()))
-    assert len(kinds) > 30
-    assert kinds - set(re.findall(r'\{"([\w-]+)", "', (TOP / "src/cli/output/phrases.c").read_text())) == set()
-
-
-def test_every_kind_has_a_sentence():
-    """Each has a row in the table of kinds."""
-    source = SENTENCES.read_text()
-    kinds = set(re.findall(r"case (HISTORY_\w+):\n +return", TEXTS.read_text()))
-    assert len(kinds) > 30
-    assert {kind for kind in kinds if f"[{kind}] =" not in source} == set()
 
 
 def test_too_many_followers_are_refused(cluster):

@@ -28,7 +28,7 @@ RELEASED_URGENCY = {"role-missing": "page"}  # This rule was released as more ur
 
 
 def list_notified_causes():
-    """Yields (cause, alert, severity, delay in whole minutes) from the table that is generated from problem_cause.c."""
+    """Yields (cause, alert, severity, delay in whole minutes) from the table that is generated from problem_catalogue.h."""
     page = (TOP / "docs/reference/messages.md").read_text()
     table = page.partition("<!-- table: alerts -->")[2].partition("<!-- end -->")[0]
     for row in table.strip().splitlines()[2:]:

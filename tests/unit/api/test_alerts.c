@@ -83,7 +83,7 @@ static void test_each_cause_has_a_severity_or_is_silent(void **state)
         const struct alert_rule *rule = alert_rules_get(cause);
 
         if (rule->source == ALERT_SOURCE_MISSING) {
-            fail_msg("the cause %s needs a row in problem_cause.c", problem_cause_to_string(cause));
+            fail_msg("the cause %s needs an alert in problem_catalogue.h", problem_cause_to_string(cause));
         }
         assert_in_range(strlen(problem_cause_to_string(cause)), 1, ALERT_WORD_SIZE - 1);
         if (rule->source != ALERT_SOURCE_NONE) {

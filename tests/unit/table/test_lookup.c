@@ -269,7 +269,7 @@ static void test_words(void **state)
     all_different(role_word, ROLE_SPARE + 1);
     all_different(status_word, 3);
     all_different(conflict_word, CONFLICT_KINDS_N);
-    all_different(history_word, HISTORY_CONFLICT_END + 1);
+    all_different(history_word, HISTORY_KINDS_N);
 }
 
 static void test_hardware_addresses(void **state)

@@ -418,6 +418,7 @@ static void texts_are_complete(void **state)
     }
     for (int i = 0; i < HISTORY_KINDS_N; i++) {
         assert_string_not_equal(history_kind_text((enum history_kind)i), "unknown");
+        assert_non_null(EVENT_KINDS[i].phrase);
     }
     assert_string_equal(reason_text((enum reason)REASONS_N), "unknown");
     assert_string_equal(history_kind_text((enum history_kind)HISTORY_KINDS_N), "unknown");
