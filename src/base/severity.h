@@ -3,7 +3,9 @@
 
 /* The severities of events and alerts. */
 
-enum severity
+#include <stdint.h>
+
+enum severity : uint32_t
 {
     SEVERITY_INFO = 0, /* The event was requested by a user. */
     SEVERITY_WARNING,  /* Something failed, but the cluster kept working. */

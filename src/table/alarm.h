@@ -11,7 +11,7 @@
 #include "table/limits.h"
 
 /* The numbers of these values are stored on disk, so they must not change. */
-enum alarm
+enum alarm : uint32_t
 {
     ALARM_OFF = 0,
     ALARM_NONE_PASSES,

@@ -11,7 +11,7 @@
 #include "table/limits.h"
 
 /* The values of the kinds for nodes are stored. table/target.h has the notation of their targets. */
-enum check_kind
+enum check_kind : uint32_t
 {
     CHECK_HTTP = 0,
     CHECK_TCP,

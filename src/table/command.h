@@ -12,7 +12,7 @@
 
 #define ADD_OWNERS_MAX 64 /* of new VIPs that one entry names */
 
-enum command_type
+enum command_type : uint32_t
 {
     COMMAND_FOUND = 1, /* founds the cluster: the first command of a log */
     COMMAND_FENCE,     /* fences one node, with the moves that follow (L1: one entry) */
@@ -82,7 +82,7 @@ struct move
     uint64_t moved; /* the VIP's `moved` that it replaces (L0) */
 };
 
-enum serving_change
+enum serving_change : uint32_t
 {
     SERVING_OUTAGE_BEGINS = 0, /* The VIPs are held, but not serving. */
     SERVING_OUTAGE_ENDS,
@@ -140,7 +140,7 @@ struct vip_spec
 
 /* Which attributes a COMMAND_VIP_SET changes: each has a row in table/attribute/attribute.c. One that no code asks for
  * needs no name here. */
-enum vip_set
+enum vip_set : uint32_t
 {
     VIP_SET_ENABLED = 1 << 0,
     VIP_SET_DEV = 1 << 1,
@@ -235,7 +235,7 @@ struct apply_command
 };
 
 /* Which attributes a COMMAND_NODE_SET changes. */
-enum node_set
+enum node_set : uint32_t
 {
     NODE_SET_AT = 1 << 0,
     NODE_SET_WISH = 1 << 1,
@@ -243,7 +243,7 @@ enum node_set
 };
 
 /* What a command asks for if another host has the address of one of its VIPs (table/vip/first_probe.h). */
-enum probe_rule
+enum probe_rule : uint32_t
 {
     PROBE_RULE_NONE = 0,  /* nothing; before format 6, no command has another rule */
     PROBE_RULE_GUARD,     /* new VIPs stay unheld */

@@ -10,7 +10,7 @@
 #include "table/format.h"
 
 /* Moves and the history store these numbers, so a new kind must be appended. */
-enum __attribute__((packed)) condition_kind
+enum condition_kind : uint8_t
 {
     CONDITION_NONE = 0,
 

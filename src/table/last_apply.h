@@ -23,7 +23,7 @@ struct watched
 };
 
 /* These values are stored. */
-enum undo_state
+enum undo_state : uint32_t
 {
     UNDO_NONE = 0, /* Nobody has asked for an undo, or the change has proved harmless. */
     UNDO_WATCHING,

@@ -46,7 +46,7 @@ static inline uint8_t link_family_bit(uint8_t family)
     return family == 6 ? LINK_IPV6 : LINK_IPV4;
 }
 
-enum neighbor_bfd
+enum neighbor_bfd : uint8_t
 {
     NEIGHBOR_BFD_OFF = 0,
     NEIGHBOR_BFD_DOWN,
@@ -54,7 +54,7 @@ enum neighbor_bfd
 };
 
 /* The errors that BIRD reports for a session, as far as vipd tells them apart. These values are stored. */
-enum neighbor_error
+enum neighbor_error : uint8_t
 {
     NEIGHBOR_ERROR_OTHER = 0, /* also if there is no error */
     NEIGHBOR_ERROR_HOLD_TIMER_EXPIRED,
@@ -66,7 +66,7 @@ enum neighbor_error
 ASSERT_ENUM_COUNT(neighbor_error, NEIGHBOR_ERRORS_N);
 
 /* A fault of a BGP session that vipd has found itself. */
-enum neighbor_fault
+enum neighbor_fault : uint8_t
 {
     NEIGHBOR_FAULT_NONE = 0,
     NEIGHBOR_FAULT_BIRD_NOT_RUNNING,
@@ -88,9 +88,9 @@ struct neighbor_details
     uint8_t families;       /* LINK_IPV4 and LINK_IPV6: the VIPs that the node offers on the session */
     uint8_t up_families;    /* those of `families` that the router has accepted */
     uint8_t multihop_ttl;   /* 0 for a router on the link */
-    uint8_t bfd;            /* a value of enum neighbor_bfd */
-    uint8_t fault;          /* a value of enum neighbor_fault, which `why` describes */
-    uint8_t error;          /* a value of enum neighbor_error, likewise; since NEIGHBOR_ERROR_FORMAT */
+    enum neighbor_bfd bfd;
+    enum neighbor_fault fault; /* `why` describes it. */
+    enum neighbor_error error; /* `why` describes it too. It exists since NEIGHBOR_ERROR_FORMAT. */
     bool is_gateway;        /* The node's file does not name the router; it is a default gateway. */
     bool is_restarting;     /* The router is in a graceful restart, and keeps the node's routes. */
     bool uses_host_daemon;  /* The host's own routing daemon has the session, and `up` is only assumed. */

@@ -19,7 +19,7 @@
 #include "table/link.h"
 #include "table/node_fault.h"
 
-enum step_state
+enum step_state : uint32_t
 {
     STEP_WAITING = 0,
     STEP_DRAINING,
@@ -33,7 +33,7 @@ enum step_state
 #define STEP_STATES_N 8
 ASSERT_ENUM_COUNT(step_state, STEP_STATES_N);
 
-enum maintenance_state
+enum maintenance_state : uint32_t
 {
     MAINTENANCE_NONE = 0,
     MAINTENANCE_RUNNING,
@@ -99,7 +99,7 @@ struct maintenance
 };
 
 /* What a COMMAND_MAINTENANCE does. */
-enum maintenance_op
+enum maintenance_op : uint32_t
 {
     MAINTENANCE_BEGIN = 0,
     MAINTENANCE_STEP,   /* the leader: a step goes on, or fails */
@@ -116,7 +116,7 @@ enum maintenance_op
 ASSERT_ENUM_COUNT(maintenance_op, MAINTENANCE_OPS_N);
 
 /* What a resume makes of a command whose end is not known, or that failed. */
-enum maintenance_again
+enum maintenance_again : uint32_t
 {
     AGAIN_PLAIN = 0, /* nothing if its end is not known; else it is run again, or the node waited for again */
     AGAIN_RETRY,     /* it is run again */

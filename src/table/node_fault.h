@@ -24,7 +24,7 @@ struct blocked_vips
 };
 
 /* Whether a node's gateways reply to its echo requests (daemon/reach/isolation.h). */
-enum __attribute__((packed)) gateway_contact
+enum gateway_contact : uint8_t
 {
     GATEWAY_CONTACT_GOOD, /* They reply, or have never done so. */
     GATEWAY_CONTACT_DOUBTFUL,

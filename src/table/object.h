@@ -10,7 +10,7 @@
 struct apply;
 struct attribute;
 
-enum object_kind
+enum object_kind : uint32_t
 {
     /* The plain kinds come first, and their values are stored. A change replaces the whole definition of such
      * an object. */

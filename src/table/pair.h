@@ -48,7 +48,7 @@ struct takeover
 };
 
 /* The effect of a COMMAND_PAIR. */
-enum pair_action
+enum pair_action : uint32_t
 {
     PAIR_SET_TERMS = 0,
     PAIR_WITHDRAW_TERMS,

@@ -18,7 +18,7 @@
 struct table;
 struct outcome;
 
-enum outcome_code;
+enum outcome_code : uint8_t;
 
 struct session
 {
@@ -27,9 +27,9 @@ struct session
     uint64_t at;      /* the index of the log entry at which the request was executed or rejected */
     /* The response starts in the ring buffer `answers` at this offset modulo the buffer's size. */
     uint64_t answer_at;
-    uint32_t answer_size;  /* the response's size in bytes */
-    uint16_t older, newer; /* the neighbours in the LRU list, as slot + 1, or 0 for none */
-    uint8_t code;          /* the request's result, a value of enum outcome_code */
+    uint32_t answer_size;   /* the response's size in bytes */
+    uint16_t older, newer;  /* the neighbours in the LRU list, as slot + 1, or 0 for none */
+    enum outcome_code code; /* the request's result */
 };
 
 struct sessions

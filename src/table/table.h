@@ -26,14 +26,14 @@
 #include "table/sessions.h"
 #include "table/service/service.h"
 
-enum node_status
+enum node_status : uint32_t
 {
     NODE_CLEARED = 0, /* not admitted and its lease has certainly ended (also: added, never admitted) */
     NODE_ADMITTED,
     NODE_FENCED,
 };
 
-enum node_role
+enum node_role : uint32_t
 {
     ROLE_VOTER = 0, /* votes in Raft, acks heartbeats */
     ROLE_STANDBY,   /* replicates, may be made a voter */
@@ -41,7 +41,7 @@ enum node_role
 };
 
 /* What people want a node to be; who else votes the leader sees to (ownership/leader/roster.c). */
-enum node_wish
+enum node_wish : uint32_t
 {
     WISH_AUTO = 0, /* a voter when one is needed */
     WISH_VOTER,    /* `node promote`: before others */
@@ -74,7 +74,7 @@ struct timing_range
 };
 
 /* What delayed a node, or its messages. */
-enum delay_cause
+enum delay_cause : uint8_t
 {
     DELAY_NONE = 0,
     DELAY_LOOP,    /* its event loop was late, by its own clock */
@@ -85,7 +85,7 @@ enum delay_cause
 struct delay
 {
     uint32_t ms;
-    uint8_t cause; /* enum delay_cause */
+    enum delay_cause cause;
     int8_t node;   /* slot; with a cause only */
     uint8_t times; /* so many were too long for the timing in force; of `tuned` always 0 */
 };
@@ -157,7 +157,7 @@ struct voting
 };
 
 /* The lease that `timing: auto` gives a node without delays (docs/design/auto-timing.md). */
-enum min_lease
+enum min_lease : uint8_t
 {
     MIN_LEASE_AUTO = 0, /* Only the owner of a unit or of a provider's address gets half a second. */
     MIN_LEASE_TIMING,   /* Every node gets the lease of `timing.fastest`. */
@@ -195,7 +195,7 @@ struct settings
     bool bgp_uses_port_179;
     bool bgp_uses_main_table;
     bool pair_has_one_voter; /* Without an arbiter, the second of two nodes votes only if a user promotes it. */
-    uint8_t min_lease;       /* enum min_lease */
+    enum min_lease min_lease;
     uint32_t unit_failure_expiry_ms; /* how long a VIP avoids a node where its units have failed; 0: until a person clears that */
     uint32_t unit_kill_after_ms;     /* how long a unit that has failed its check may take to stop; 0: as long as systemd allows */
 
@@ -218,7 +218,7 @@ static inline uint32_t own_failback(uint32_t failback_ms)
 }
 
 /* Results of applying a command; also what a client is told (api/dispatch/outcome.c maps them to exit codes). */
-enum outcome_code
+enum outcome_code : uint8_t
 {
     OUTCOME_DONE = 0,
     OUTCOME_STALE,     /* L0: the state that it was decided on has changed; nothing was done */

@@ -97,9 +97,9 @@ bool api_remove_node(const struct api_call *call, struct command *command)
 
 static bool read_role(const struct api_call *call, const char *role, enum node_wish *ret)
 {
-    for (int wish = WISH_AUTO; wish <= WISH_SPARE; wish++) {
-        if (streq(node_wish_text((enum node_wish)wish), role)) {
-            *ret = (enum node_wish)wish;
+    for (enum node_wish wish = WISH_AUTO; wish <= WISH_SPARE; wish++) {
+        if (streq(node_wish_text(wish), role)) {
+            *ret = wish;
             return true;
         }
     }

@@ -224,10 +224,9 @@ void notice_collect_open_alerts(struct notice *notice)
     }
     notice->cleared_nodes = find_nodes_with_lost_alerts(notice->view);
     collect_possible_reporters_of_quorum(notice);
-    for (int severity = SEVERITY_CRITICAL; severity >= SEVERITY_WARNING; severity--) {
+    for (enum severity severity = SEVERITY_CRITICAL; severity >= SEVERITY_WARNING; severity--) {
         FOR_FIRST(alert, alerts->items, alerts->n) {
-            if (alert->severity == (enum severity)severity && alert->ended_ms == 0 &&
-                alert->announced[slot] != 0) {
+            if (alert->severity == severity && alert->ended_ms == 0 && alert->announced[slot] != 0) {
                 notice->alerts[notice->n_alerts] = alert;
                 notice->n_alerts++;
             }

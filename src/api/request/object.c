@@ -74,7 +74,7 @@ static void reject_unknown_object_name(const struct api_call *call, enum object_
         return;
     }
 
-    for (int i = 0; i < OBJECT_KINDS_N; i++) {
+    for (unsigned i = 0; i < OBJECT_KINDS_N; i++) {
         enum object_kind other = (OBJECT_VIP + i) % OBJECT_KINDS_N; /* A VIP or a node is the likeliest. */
 
         if (find_object_index_by_name_or_address(table, other, name) == SLOT_NONE) {

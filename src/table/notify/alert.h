@@ -11,7 +11,7 @@
 #define ALERT_SUMMARY_SIZE 256
 
 /* The kind of object that an alert's `subject` names. */
-enum alert_subject
+enum alert_subject : uint32_t
 {
     ALERT_SUBJECT_NONE = 0,
     ALERT_SUBJECT_VIP,

@@ -19,7 +19,7 @@
 ASSERT_ENUM_COUNT(severity, SEVERITIES_N);
 
 /* The method by which notifications are delivered. It determines the meaning of the receiver's `target`. */
-enum receiver_method
+enum receiver_method : uint32_t
 {
     RECEIVER_MAIL = 0, /* The target is a comma-separated list of mail addresses. */
     RECEIVER_WEBHOOK,  /* The target is an http or https URL. */
@@ -29,7 +29,7 @@ enum receiver_method
 ASSERT_ENUM_COUNT(receiver_method, RECEIVER_METHODS_N);
 
 /* The steps in the delivery of one notification, which the leader records in the Raft log. */
-enum delivery
+enum delivery : uint32_t
 {
     DELIVERY_NONE = 0,
     DELIVERY_BEGINS, /* The leader starts to send a notification of the history entries before `end`. */

@@ -14,7 +14,7 @@
 #include "table/limits.h"
 #include "table/vip/port_range.h"
 
-enum service_protocol
+enum service_protocol : uint32_t
 {
     SERVICE_TCP = 0,
     SERVICE_UDP,
@@ -22,7 +22,7 @@ enum service_protocol
 #define SERVICE_PROTOCOLS_N 2
 ASSERT_ENUM_COUNT(service_protocol, SERVICE_PROTOCOLS_N);
 
-enum service_mode
+enum service_mode : uint32_t
 {
     /* In NAT mode, the backends see the VIP as the client's address. */
     SERVICE_NAT = 0,

@@ -8,7 +8,7 @@
 
 #define LONG_LEASE_MAX_MS 1800000
 
-enum long_lease_phase
+enum long_lease_phase : uint32_t
 {
     LONG_LEASE_NONE = 0,
     LONG_LEASE_GRANTED,

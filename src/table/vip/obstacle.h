@@ -5,7 +5,7 @@
  * An obstacle stands between a VIP and its owner, which reports it. There are three independent sorts: an
  * address conflict, a refusal, and a provider that has yet to route the VIP (docs/design/conditions.md).
  *
- * The enums are stored, so new values must be appended. They are packed because every VIP contains them.
+ * The enums are stored, so new values must be appended. They take one byte, because every VIP has them.
  */
 
 #include <stdint.h>
@@ -20,7 +20,7 @@ struct conflict_item;
 struct table;
 struct vip;
 
-enum __attribute__((packed)) conflict_kind
+enum conflict_kind : uint8_t
 {
     CONFLICT_NONE = 0,
     CONFLICT_TAKEN,    /* A host has replied to the probe, so the owner has not taken the VIP. */
@@ -40,7 +40,7 @@ struct conflict
     uint8_t mac[MAC_SIZE]; /* of the host that was seen first */
 };
 
-enum __attribute__((packed)) program_end
+enum program_end : uint8_t
 {
     PROGRAM_SUCCEEDED = 0,
     PROGRAM_EXITED, /* with a code other than 0 */
@@ -58,7 +58,7 @@ struct program_result
 };
 
 /* Each kind has a row in table/vip/refusal.c. Of several that apply, the owner reports the first. */
-enum __attribute__((packed)) refusal_kind
+enum refusal_kind : uint8_t
 {
     REFUSAL_NONE = 0,
     REFUSAL_KERNEL,  /* The kernel does not accept the address. */
@@ -83,7 +83,7 @@ struct refusal
 };
 
 /* The progress of a VIP's attach program on its owner (docs/design/provider-addresses.md). */
-enum __attribute__((packed)) provider_state
+enum provider_state : uint8_t
 {
     PROVIDER_IDLE = 0,
     PROVIDER_ATTACHING,   /* The provider does not send the VIP to its owner yet. */

@@ -10,7 +10,7 @@
 #define VIP_HOPS_MAX 8 /* the maximum number of next hops of one route */
 
 /* The type of a route. Only unicast routes have next hops. */
-enum vip_route_kind
+enum vip_route_kind : uint32_t
 {
     VIP_ROUTE_UNICAST = 0,
     VIP_ROUTE_BLACKHOLE,
@@ -49,7 +49,7 @@ struct vip_hop
 /* A parsed route. Routes are compared with memcmp(), so their padding and unused fields must be zero. */
 struct vip_route
 {
-    uint32_t kind;                         /* a value of enum vip_route_kind */
+    enum vip_route_kind kind;
     uint32_t table;                        /* the routing table, or 0 for the main table */
     uint32_t priority;                     /* the route's metric, or 0 for the kernel's default */
     uint32_t metrics[VIP_ROUTE_METRICS_N]; /* values by enum vip_route_metric; 0 if not given */
@@ -64,7 +64,7 @@ struct vip_route
 };
 
 /* The action of a policy routing rule. */
-enum vip_rule_action
+enum vip_rule_action : uint32_t
 {
     VIP_RULE_LOOKUP = 0,
     VIP_RULE_BLACKHOLE,
@@ -81,7 +81,7 @@ struct vip_ports
 /* A parsed policy routing rule. Rules are compared with memcmp(), so their padding must be zero. */
 struct vip_rule
 {
-    uint32_t act; /* a value of enum vip_rule_action */
+    enum vip_rule_action act;
     uint32_t table;
     uint32_t priority; /* the rule's priority, or 0 for VIP_RULE_PRIORITY_DEFAULT */
     uint32_t target;   /* the priority of the rule to jump to, for VIP_RULE_GOTO */

@@ -15,7 +15,7 @@
 #include "table/vip/obstacle.h"
 
 /* Why a VIP was moved; history and `vip show` tell it. */
-enum __attribute__((packed)) reason
+enum reason : uint8_t
 {
     REASON_NEW = 0,   /* the VIP was created or enabled */
     REASON_CRASH,     /* its owner was fenced, or has lost a stateless VIP to another node */
@@ -119,7 +119,7 @@ struct group
 };
 
 /* The steps of a dry run of the attach program, which precedes a planned move (docs/design/provider-addresses.md). */
-enum dry_run_step
+enum dry_run_step : uint32_t
 {
     DRY_RUN_NONE = 0,
     DRY_RUN_REQUESTED, /* The leader proposes this step and the next one. */
@@ -129,7 +129,7 @@ enum dry_run_step
 };
 
 /* Whether a VIP may be taken once a host that has replied to a probe stops replying (table/vip/first_probe.h). */
-enum first_probe
+enum first_probe : uint32_t
 {
     FIRST_PROBE_UNGUARDED = 0, /* it may: the VIP has been held before, or --when-free was given */
     FIRST_PROBE_PENDING,       /* the VIP is new, and its first owner has reported no other host */

@@ -131,10 +131,10 @@ static void test_what_is_refused_names_the_node(void **state)
     struct bed *bed = *state;
     char why[192];
 
-    for (int type = COMMAND_FOUND; type <= COMMAND_LAST; type++) {
-        assert_true(format_since((enum command_type)type) <= FORMAT_LAST);
-        if (format_since((enum command_type)type) <= bed->table->format) {
-            assert_false(format_refuses(bed->table, (enum command_type)type, why));
+    for (enum command_type type = COMMAND_FOUND; type <= COMMAND_LAST; type++) {
+        assert_true(format_since(type) <= FORMAT_LAST);
+        if (format_since(type) <= bed->table->format) {
+            assert_false(format_refuses(bed->table, type, why));
             assert_string_equal(why, "");
         }
     }

@@ -504,8 +504,8 @@ static void assert_same_arrays(const struct command *a, const struct command *b)
 /* Decoded and encoded again, each gives the same bytes, in every format that has it; and the fields are where they were. */
 static void round_trip_in(uint32_t format)
 {
-    for (int type = COMMAND_FOUND; type <= COMMAND_LAST; type++) {
-        struct command command = sample((enum command_type)type);
+    for (enum command_type type = COMMAND_FOUND; type <= COMMAND_LAST; type++) {
+        struct command command = sample(type);
         struct command got;
         size_t len, len_again;
 
@@ -689,8 +689,8 @@ static void formats(void **state)
 
 static void truncated_or_longer(void **state)
 {
-    for (int type = COMMAND_FOUND; type <= COMMAND_LAST; type++) {
-        struct command command = sample((enum command_type)type);
+    for (enum command_type type = COMMAND_FOUND; type <= COMMAND_LAST; type++) {
+        struct command command = sample(type);
         struct command got = {.type = (enum command_type)77};
         size_t len = encode(&command);
 
@@ -710,8 +710,8 @@ static void truncated_or_longer(void **state)
 /* Any damaged byte is refused or gives a command that can be encoded again: all of its numbers are within limits. */
 static void damaged(void **state)
 {
-    for (int type = COMMAND_FOUND; type <= COMMAND_LAST; type++) {
-        struct command command = sample((enum command_type)type);
+    for (enum command_type type = COMMAND_FOUND; type <= COMMAND_LAST; type++) {
+        struct command command = sample(type);
         size_t len = encode(&command);
 
         for (size_t at = 0; at < len; at++) {
