@@ -1,7 +1,8 @@
-/* The parser of durations. A duration is the sum of one or more terms, each a decimal number and a unit. */
+/* Parses and formats durations. A duration is the sum of one or more terms, each a decimal number and a unit.
+ */
 
 #include "base/duration.h"
-#include "base/base.h"
+#include "base/buffer.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -19,11 +20,11 @@ static const struct
     const char *names[UNIT_NAMES_MAX];
     uint64_t ms;
 } UNITS[] = {
-    {{"ms", "msec", "msecs", "millisecond", "milliseconds"}, 1},
-    {{"s", "sec", "secs", "second", "seconds"}, 1000},
-    {{"m", "min", "mins", "minute", "minutes"}, 60000},
-    {{"h", "hr", "hrs", "hour", "hours"}, 3600000},
-    {{"d", "day", "days"}, DAY_MS},
+    [DURATION_MILLISECONDS] = {{"ms", "msec", "msecs", "millisecond", "milliseconds"}, 1},
+    [DURATION_SECONDS] = {{"s", "sec", "secs", "second", "seconds"}, 1000},
+    [DURATION_MINUTES] = {{"m", "min", "mins", "minute", "minutes"}, 60000},
+    [DURATION_HOURS] = {{"h", "hr", "hrs", "hour", "hours"}, 3600000},
+    [DURATION_DAYS] = {{"d", "day", "days"}, DAY_MS},
 };
 
 /* Looks up the time unit whose name is the first `len` bytes of `name`. Returns its length in milliseconds,
@@ -105,4 +106,29 @@ bool duration_parse_ms(const char *text, uint64_t *ret_ms)
     }
     *ret_ms = sum_ms;
     return true;
+}
+
+static const char *format_in_unit(uint64_t ms, enum duration_unit unit, char ret[DURATION_TEXT_SIZE])
+{
+    return text_format(ret, DURATION_TEXT_SIZE, "%ju%s", ms / UNITS[unit].ms, UNITS[unit].names[0]);
+}
+
+const char *duration_format(uint64_t ms, enum duration_unit max_unit, char ret[DURATION_TEXT_SIZE])
+{
+    enum duration_unit unit = ms > UNITS[DURATION_MINUTES].ms ? max_unit : DURATION_SECONDS;
+
+    while (ms % UNITS[unit].ms != 0) {
+        unit--;
+    }
+    return format_in_unit(ms, unit, ret);
+}
+
+const char *duration_format_roughly(uint64_t ms, enum duration_unit max_unit, char ret[DURATION_TEXT_SIZE])
+{
+    enum duration_unit unit = max_unit;
+
+    while (unit > DURATION_SECONDS && ms < 2 * UNITS[unit].ms) {
+        unit--;
+    }
+    return format_in_unit(ms, unit, ret);
 }

@@ -6,6 +6,7 @@
 
 #include "api/problems/finding.h"
 #include "api/problems/units.h"
+#include "base/duration.h"
 #include "table/vip/units.h"
 
 #define MESSAGE_SIZE 1024
@@ -25,14 +26,10 @@ static const char *format_duration_since(const struct api_call *call, int64_t si
     if (since_ms <= 0) {
         return "";
     }
-    int64_t seconds = MAX((call->view->wall_ms - since_ms) / 1000, 0);
-    if (seconds < 120) {
-        return api_format(call, " for %jds", seconds);
-    }
-    if (seconds < 7200) {
-        return api_format(call, " for %jdm", seconds / 60);
-    }
-    return api_format(call, " for %jdh", seconds / 3600);
+    uint64_t age_ms = (uint64_t)MAX(call->view->wall_ms - since_ms, 0);
+    char text[DURATION_TEXT_SIZE];
+
+    return api_format(call, " for %s", duration_format_roughly(age_ms, DURATION_HOURS, text));
 }
 
 /* Returns the options by which journalctl selects the systemd units of the condition's VIP. */

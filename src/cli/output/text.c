@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/duration.h"
 #include "base/utf8.h"
 #include "cli/cli.h"
 
@@ -27,24 +28,16 @@ int64_t wall_ms(void)
 
 const char *text_ago(int64_t ms, char buf[TEXT_SIZE])
 {
-    static const struct
-    {
-        int64_t below_s, unit_s;
-        char letter;
-    } steps[] = { { 120, 1, 's' }, { 7200, 60, 'm' }, { 172800, 3600, 'h' }, { INT64_MAX, 86400, 'd' } };
-    int64_t age_s = (wall_ms() - ms) / 1000;
-    size_t i = 0;
+    int64_t age_ms = wall_ms() - ms;
+    char age[DURATION_TEXT_SIZE];
 
     if (ms <= 0) {
         return text_format(buf, TEXT_SIZE, "-");
     }
-    if (age_s <= 0) { /* also when the clocks of two hosts differ a little */
+    if (age_ms < 1000) { /* also when the clocks of two hosts differ a little */
         return text_format(buf, TEXT_SIZE, "now");
     }
-    while (age_s >= steps[i].below_s) {
-        i++;
-    }
-    return text_format(buf, TEXT_SIZE, "%jd%c ago", age_s / steps[i].unit_s, steps[i].letter);
+    return text_format(buf, TEXT_SIZE, "%s ago", duration_format_roughly((uint64_t)age_ms, DURATION_DAYS, age));
 }
 
 const char *text_time_left(uint64_t ms, char buf[TEXT_SIZE])

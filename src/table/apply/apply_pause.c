@@ -1,7 +1,7 @@
 /* Applies COMMAND_PAUSE, which begins and ends the pauses of VIPs (table/vip/pause.h). */
 
+#include "base/duration.h"
 #include "table/apply/apply.h"
-#include "table/attribute/attribute.h"
 
 /* The expected ends of pauses stay the same while the leaders' wall clocks differ by less than this. */
 constexpr int64_t ORIGIN_TOLERANCE_MS = 1000;
@@ -20,11 +20,11 @@ static void advance_clock(struct pause_clock *clock, const struct command *comma
 
 static void begin_pause(const struct apply *apply, struct vip *vip, uint32_t length_ms)
 {
-    char length[ATTRIBUTE_TIME_SIZE];
+    char length[DURATION_TEXT_SIZE];
 
     vip->pause_end_ms = apply->table->pause_clock.now_ms + length_ms;
     apply_add_history_event(apply, HISTORY_VIP_PAUSE, REASON_MANUAL, SLOT_NONE, SLOT_NONE, vip->name);
-    apply_set_history_detail(apply, attribute_format_duration(length_ms, length));
+    apply_set_history_detail(apply, duration_format(length_ms, DURATION_DAYS, length));
     apply_mark_table_changed(apply);
 }
 

@@ -335,28 +335,6 @@ void attribute_set_number(const struct attribute *attribute, void *object, uint6
     }
 }
 
-const char *attribute_format_duration(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE])
-{
-    static const struct
-    {
-        uint32_t ms;
-        uint32_t min_ms; /* the shortest duration that is written in this unit */
-        const char *name;
-    } UNITS[] = {
-        {86400000, 86400000, "d"},
-        {3600000, 3600000, "h"},
-        {60000, 60001, "m"}, /* One minute is written as "60s". */
-        {1000, 0, "s"},
-        {1, 0, "ms"},
-    };
-    int i = 0;
-
-    while (ms % UNITS[i].ms != 0 || ms < UNITS[i].min_ms) {
-        i++;
-    }
-    return text_format(ret, ATTRIBUTE_TIME_SIZE, "%u%s", ms / UNITS[i].ms, UNITS[i].name);
-}
-
 void vip_settings_assign(struct vip_settings *to, const struct vip_settings *from, uint32_t set)
 {
     FOR_FIRST(attribute, VIP_ATTRIBUTES, VIP_ATTRIBUTES_N) {

@@ -114,7 +114,6 @@ extern const struct attribute NODE_CAPACITY;
 #define ATTRIBUTES_MAX VIP_ATTRIBUTES_MAX
 
 #define ATTRIBUTE_KEY_SIZE 24
-#define ATTRIBUTE_TIME_SIZE 16
 #define ATTRIBUTE_EXPECTED_SIZE 96
 
 /* Returns whether a VIP's attribute is stored in struct vip_settings or struct vip_texts. */
@@ -179,9 +178,6 @@ uint64_t attribute_get_number(const struct attribute *attribute, const void *obj
 
 /* Stores a number in the attribute's field of `object`. Does nothing if the row's `size` is 0. */
 void attribute_set_number(const struct attribute *attribute, void *object, uint64_t number);
-
-/* Formats a duration with a suitable unit, such as "100ms", "60s" or "1h". Returns `ret`. */
-const char *attribute_format_duration(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE]);
 
 /* Describes the valid values for the error "expected ...", such as "a time from 100ms to 1h". Returns `ret`
  * or a static string. */

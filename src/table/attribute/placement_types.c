@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/buffer.h"
+#include "base/duration.h"
 #include "base/near.h"
 #include "table/apply/apply.h"
 #include "table/attribute/type.h"
@@ -81,7 +82,7 @@ static int parse_failback(struct config_reader *reader, const struct document_no
 
 const char *cluster_failback(uint32_t failback_ms, char ret[CLUSTER_SETTING_SIZE])
 {
-    char delay[ATTRIBUTE_TIME_SIZE];
+    char delay[DURATION_TEXT_SIZE];
 
     if (failback_ms == FAILBACK_VALUE_NEVER) {
         return text_format(ret, CLUSTER_SETTING_SIZE, "never");
@@ -90,7 +91,7 @@ const char *cluster_failback(uint32_t failback_ms, char ret[CLUSTER_SETTING_SIZE
         return text_format(ret, CLUSTER_SETTING_SIZE, "auto");
     }
     return text_format(ret, CLUSTER_SETTING_SIZE, "after %s",
-                       attribute_format_document_time(failback_ms, delay));
+                       duration_format(failback_ms, DURATION_MINUTES, delay));
 }
 
 static void format_own_failback(struct attribute_writer *writer, const struct attribute *row,

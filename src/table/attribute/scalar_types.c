@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/buffer.h"
+#include "base/duration.h"
 #include "table/apply/apply.h"
 #include "table/attribute/type.h"
 
@@ -232,12 +233,12 @@ static int parse_duration(struct config_reader *reader, const struct document_no
     }
     if (!is_duration_allowed(row, ms)) {
         char expected[ATTRIBUTE_EXPECTED_SIZE];
-        char duration[ATTRIBUTE_TIME_SIZE];
+        char duration[DURATION_TEXT_SIZE];
         const char *shown = value->text;
 
         /* UINT32_MAX stands for every duration that is too long to be represented. */
         if (ms < UINT32_MAX) {
-            shown = attribute_format_duration(ms, duration);
+            shown = duration_format(ms, DURATION_DAYS, duration);
         }
         return config_refuse(reader, value, "%.40s is out of range: expected %s", shown,
                              attribute_describe_valid_values(row, expected));
@@ -248,40 +249,25 @@ static int parse_duration(struct config_reader *reader, const struct document_no
 
 static const char *describe_durations(const struct attribute *row, char ret[ATTRIBUTE_EXPECTED_SIZE])
 {
-    char min[ATTRIBUTE_TIME_SIZE];
-    char max[ATTRIBUTE_TIME_SIZE];
+    char min[DURATION_TEXT_SIZE];
+    char max[DURATION_TEXT_SIZE];
 
     return text_format(ret, ATTRIBUTE_EXPECTED_SIZE, "a time from %s to %s",
-                       attribute_format_duration(row->min, min), attribute_format_duration(row->max, max));
-}
-
-static const char *format_seconds(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE])
-{
-    if (ms % 1000 == 0) {
-        return text_format(ret, ATTRIBUTE_TIME_SIZE, "%us", ms / 1000);
-    }
-    return text_format(ret, ATTRIBUTE_TIME_SIZE, "%ums", ms);
-}
-
-const char *attribute_format_document_time(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE])
-{
-    if (ms % 60000 == 0 && ms > 60000) {
-        return text_format(ret, ATTRIBUTE_TIME_SIZE, "%um", ms / 60000);
-    }
-    return format_seconds(ms, ret);
+                       duration_format(row->min, DURATION_DAYS, min),
+                       duration_format(row->max, DURATION_DAYS, max));
 }
 
 static void format_duration(struct attribute_writer *writer, const struct attribute *row, const void *object)
 {
     uint32_t ms = (uint32_t)attribute_get_number(row, object);
-    char text[ATTRIBUTE_TIME_SIZE];
+    char text[DURATION_TEXT_SIZE];
 
     if (writer->is_reply) {
         writer->put_number(writer, ms);
     } else if (row->is_lenient) {
-        writer->put_keyword(writer, format_seconds(ms, text));
+        writer->put_keyword(writer, duration_format(ms, DURATION_SECONDS, text));
     } else {
-        writer->put_keyword(writer, attribute_format_document_time(ms, text));
+        writer->put_keyword(writer, duration_format(ms, DURATION_MINUTES, text));
     }
 }
 

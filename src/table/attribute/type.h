@@ -198,7 +198,4 @@ void attribute_format_string(struct attribute_writer *writer, const struct attri
 void attribute_format_comma_list(struct attribute_writer *writer, const struct attribute *row,
                                  const void *object);
 
-/* Formats a duration as documents have it, in minutes, seconds or milliseconds. Returns `ret`. */
-const char *attribute_format_document_time(uint32_t ms, char ret[ATTRIBUTE_TIME_SIZE]);
-
 #endif

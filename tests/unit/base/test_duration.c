@@ -1,4 +1,4 @@
-/* Tests the parser of durations in base/duration.c. */
+/* Tests the parsing and formatting of durations in base/duration.c. */
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -66,11 +66,41 @@ static void test_invalid_durations_are_rejected(void **state)
     }
 }
 
+static void test_durations_are_formatted_exactly_and_roughly(void **state)
+{
+    static const struct
+    {
+        uint64_t ms;
+        enum duration_unit max_unit;
+        const char *exactly;
+        const char *roughly;
+    } cases[] = {
+        {0, DURATION_DAYS, "0s", "0s"},
+        {1500, DURATION_DAYS, "1500ms", "1s"},
+        {60000, DURATION_DAYS, "60s", "60s"},
+        {119999, DURATION_DAYS, "119999ms", "119s"},
+        {120000, DURATION_DAYS, "2m", "2m"},
+        {120000, DURATION_SECONDS, "120s", "120s"},
+        {3600000, DURATION_DAYS, "1h", "60m"},
+        {7200000, DURATION_MINUTES, "120m", "120m"},
+        {86400000, DURATION_DAYS, "1d", "24h"},
+        {172800000, DURATION_DAYS, "2d", "2d"},
+        {172800000, DURATION_HOURS, "48h", "48h"},
+    };
+    char text[DURATION_TEXT_SIZE];
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        assert_string_equal(duration_format(cases[i].ms, cases[i].max_unit, text), cases[i].exactly);
+        assert_string_equal(duration_format_roughly(cases[i].ms, cases[i].max_unit, text), cases[i].roughly);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_common_duration_notations_are_parsed),
         cmocka_unit_test(test_invalid_durations_are_rejected),
+        cmocka_unit_test(test_durations_are_formatted_exactly_and_roughly),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
