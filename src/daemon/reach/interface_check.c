@@ -345,13 +345,12 @@ static bool check_link(struct interface_check *check, int position, bool has_quo
     return (is_alone || state->replies.reply_tick != 0) && report_link(check, dev, !is_alone, is_alone);
 }
 
-void interface_check_poll(struct interface_check *check)
+void interface_check_poll(struct interface_check *check, bool has_quorum)
 {
     /* Each further interface is visited in every fifth tick, so that hundreds do not stall the event loop. */
     constexpr unsigned EAGER_LINKS_MAX = 16;
     const struct reach_round *round = check->round;
     const struct node *self = reach_get_own_node(round);
-    bool has_quorum = core_has_quorum(round->context->core, daemon_now());
     bool has_changed = false;
 
     if (self->witness) {

@@ -16,7 +16,7 @@ void interface_check_free(struct interface_check *check);
 void interface_check_close(struct interface_check *check);
 
 /* Sends the requests that are due in this tick, and updates this node's health report. */
-void interface_check_poll(struct interface_check *check);
+void interface_check_poll(struct interface_check *check, bool has_quorum);
 
 /* Records a message of ARP or neighbour discovery that has arrived on the interface `dev`. */
 void interface_check_handle_message(struct interface_check *check, const struct arp_nd *message,

@@ -23,7 +23,7 @@ static const struct
     [PROBE_CLASS_PORTS] = {.per_second = 50, .burst = 50},
     [PROBE_CLASS_ROUTINE] = {.per_second = 20, .burst = 4},
     [PROBE_CLASS_SUSPECT] = {.per_second = 240, .burst = 48},
-    [PROBE_CLASS_ROUTERS] = {.per_second = 40, .burst = 8},
+    [PROBE_CLASS_OWN] = {.per_second = 40, .burst = 8},
     [PROBE_CLASS_HOSTS] = {.per_second = 10000, .burst = 1000},
 };
 static_assert(countof(LIMITS) == PROBE_CLASS_HOSTS + 1);

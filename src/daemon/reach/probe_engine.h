@@ -20,7 +20,7 @@ enum probe_class
     PROBE_CLASS_PORTS,   /* tests of the ports that clients use: 50 a second, and 50 at once */
     PROBE_CLASS_ROUTINE, /* VIPs that reply */
     PROBE_CLASS_SUSPECT, /* VIPs that have moved or are silent */
-    PROBE_CLASS_ROUTERS, /* routed VIPs, whose routers limit their replies */
+    PROBE_CLASS_OWN,     /* this node's VIPs, whose routers limit their replies */
     /* Probes of nodes, gateways and holders, on which a failover may wait, and those that accompany a probe
      * of another class. */
     PROBE_CLASS_HOSTS,

@@ -1,7 +1,8 @@
-/* Counts the ticks, and runs the parts of the prober in each. See prober.h. */
+/* Counts the ticks, and gives the VIPs their turns. See prober.h. */
 
 #include "daemon/reach/prober.h"
 
+#include <limits.h>
 #include <stdlib.h>
 
 #include "daemon/reach/isolation.h"
@@ -13,6 +14,7 @@
 constexpr uint64_t TIMER_SLACK_MS = 4;
 /* A heartbeat may advance a tick by at most this much, because heartbeats can be far more frequent. */
 constexpr uint64_t TICK_EARLY_MAX_MS = REACH_TICK_MS / 4;
+constexpr unsigned OWN_RESULTS_PER_TICK = 8; /* Heartbeats have room for only so many results. */
 
 struct prober
 {
@@ -23,7 +25,55 @@ struct prober
     struct isolation isolation;
     struct timer timer;
     struct reach_round round;
+    uint64_t table_changed;
+    uint64_t moved[VIPS_MAX];          /* each VIP's last move, as of `table_changed` */
+    int next_slots[PROBE_CLASS_HOSTS]; /* where each class continues with its turns */
 };
+
+static void forget_moved_vips(struct prober *prober)
+{
+    struct reach_round *round = &prober->round;
+    const struct table *table = round->context->table;
+
+    prober->table_changed = table->changed;
+    for (int slot = 0; slot < table->vips_end; slot++) {
+        const struct vip *vip = &table->vips[slot];
+
+        if (prober->moved[slot] != vip->moved) {
+            prober->moved[slot] = vip->moved;
+            self_check_forget_vip(prober->self_check, slot);
+            vip_probes_forget_vip(prober->vips, slot);
+            reach_schedule_turn(round, slot,
+                                vip->owner == round->self ? PROBE_CLASS_OWN : PROBE_CLASS_SUSPECT,
+                                REACH_SETTLE_TICKS);
+        }
+    }
+}
+
+static void give_turns(struct prober *prober, enum probe_class class)
+{
+    struct reach_round *round = &prober->round;
+    unsigned n_results_max = class == PROBE_CLASS_OWN ? round->n_results + OWN_RESULTS_PER_TICK : UINT_MAX;
+    int end = round->context->table->vips_end;
+    int first = prober->next_slots[class];
+
+    for (int i = 0; i < end && round->n_results < n_results_max; i++) {
+        int slot = (first + i) % end;
+
+        if (round->turns[slot].class != class || round->tick < round->turns[slot].due_tick) {
+            continue;
+        }
+        if (!probe_engine_has_room(round->engine, class)) {
+            return;
+        }
+        prober->next_slots[class] = slot + 1;
+        if (class == PROBE_CLASS_OWN) {
+            self_check_take_turn(prober->self_check, slot);
+        } else {
+            vip_probes_take_turn(prober->vips, slot, class);
+        }
+    }
+}
 
 static void run_tick(void *ud)
 {
@@ -37,9 +87,18 @@ static void run_tick(void *ud)
     }
     round->tick++;
     round->self = self;
-    interface_check_poll(prober->links);
+    if (prober->table_changed != context->table->changed) {
+        forget_moved_vips(prober);
+    }
+    bool has_quorum = core_has_quorum(context->core, daemon_now());
+    interface_check_poll(prober->links, has_quorum);
     self_check_poll(prober->self_check);
-    vip_probes_poll(prober->vips);
+    vip_probes_poll(prober->vips, has_quorum);
+    give_turns(prober, PROBE_CLASS_OWN);
+    if (has_quorum) { /* Otherwise nobody would act on a result. */
+        give_turns(prober, PROBE_CLASS_SUSPECT);
+        give_turns(prober, PROBE_CLASS_ROUTINE);
+    }
     if (round->n_results > 0) {
         POST_EVENT(context, EV_ASKED, .asked = {.list = round->results, .n = round->n_results});
         round->n_results = 0;

@@ -1,8 +1,8 @@
 #ifndef VIPD_DAEMON_REACH_ROUND_H
 #define VIPD_DAEMON_REACH_ROUND_H
 
-/* What the parts of the prober share: the count of ticks, the means to send, and the results that wait for
- * the end of the tick. */
+/* What the parts of the prober share: the count of ticks, the means to send, the VIPs' turns, and the results
+ * that wait for the end of the tick. */
 
 #include "daemon/own_report.h"
 #include "daemon/reach/probe_engine.h"
@@ -16,6 +16,13 @@ constexpr uint32_t REACH_SETTLE_TICKS = 3;    /* The new owner of a VIP gets thi
 constexpr unsigned REACH_MISSES_MIN = 2;      /* So many probes in a row must fail before that is reported. */
 constexpr unsigned REACH_RESULTS_MAX = 1024;
 
+/* A VIP gets its next turn when that is due, and its class has room. */
+struct vip_turn
+{
+    uint32_t due_tick;
+    enum probe_class class;
+};
+
 struct reach_round
 {
     const struct context *context;
@@ -24,6 +31,7 @@ struct reach_round
     struct own_report *own_report;
     uint32_t tick; /* The first one is 1, so 0 can stand for "never". */
     int self;      /* this node's slot, as of the last tick */
+    struct vip_turn turns[VIPS_MAX];
     unsigned n_results;
     struct asked_vip results[REACH_RESULTS_MAX];
 };
@@ -31,6 +39,12 @@ struct reach_round
 static inline bool reach_is_recent(const struct reach_round *round, uint32_t tick, uint32_t max_age_ticks)
 {
     return tick != 0 && round->tick - tick <= max_age_ticks;
+}
+
+static inline void reach_schedule_turn(struct reach_round *round, int vip, enum probe_class class,
+                                       uint32_t delay_ticks)
+{
+    round->turns[vip] = (struct vip_turn){.due_tick = round->tick + delay_ticks, .class = class};
 }
 
 static inline const struct node *reach_get_own_node(const struct reach_round *round)

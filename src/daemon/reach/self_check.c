@@ -23,14 +23,11 @@
 /* The end of a fault is reported this many times, because heartbeats can get lost. */
 #define CLEAR_REPEATS 3
 #define CACHED_SUBNETS_PER_LINK 4
-constexpr unsigned FAULTS_PER_TICK = 8; /* Heartbeats have room for only so many results. */
 constexpr unsigned RETRIES_PER_TICK = 512;
 
 /* What is known about a VIP of this node. It is reset when the VIP moves. */
 struct own_vip_state
 {
-    uint64_t moved;
-    uint32_t due_tick;
     uint32_t dropped_reply_tick;
     uint8_t n_unanswered; /* consecutive echoes from a routed VIP without a reply */
     bool has_own_reply;   /* A router has replied to the last echo from the node's own address. */
@@ -63,7 +60,6 @@ struct self_check
     struct reach_round *round;
     const struct interface_check *links;
     struct echo sockets[2]; /* They are read once in a tick, so that no stranger can wake the event loop. */
-    int last_vip;
     struct gateway_state gateways[GATEWAYS_TRACKED];
     unsigned next_gateway;
     struct cached_result cache[LINK_NAMES_MAX][CACHED_SUBNETS_PER_LINK][2];
@@ -268,8 +264,7 @@ static enum reach find_reply_fault_cached(struct self_check *check, int vip, int
     return result;
 }
 
-/* Returns whether a result was added. */
-static bool check_vip_on_link(struct self_check *check, int vip)
+static void check_vip_on_link(struct self_check *check, int vip)
 {
     const struct table *table = check->round->context->table;
     struct own_vip_state *state = &check->vips[vip];
@@ -278,7 +273,7 @@ static bool check_vip_on_link(struct self_check *check, int vip)
     const struct link *carrier = table_link_for(table, self, &table->vips[vip]);
 
     if (probe_link == SLOT_NONE || !carrier) {
-        return false;
+        return;
     }
     enum reach result = REACH_MUTE;
     if (!reach_is_recent(check->round, state->dropped_reply_tick, DROPPED_REPLY_VALID_TICKS)) {
@@ -289,10 +284,9 @@ static bool check_vip_on_link(struct self_check *check, int vip)
     } else if (state->n_clears_to_send > 0) {
         state->n_clears_to_send--;
     } else {
-        return false;
+        return;
     }
     reach_add_result(check->round, vip, result);
-    return true;
 }
 
 /* ---------------------------------------------------------------- A routed VIP
@@ -315,7 +309,7 @@ static void on_router_result(const struct probe_request *request, enum probe_res
     state->has_own_reply = request->from.family == 0;
     if (!state->has_own_reply) {
         state->n_unanswered = 0;
-        state->due_tick = check->round->tick + REACH_INTERVAL_TICKS;
+        reach_schedule_turn(check->round, vip, PROBE_CLASS_OWN, REACH_INTERVAL_TICKS);
         reach_add_result(check->round, vip, REACH_ANSWERED);
     }
 }
@@ -325,7 +319,7 @@ static void send_router_echoes(struct self_check *check, int vip, bool adds_own_
 {
     const struct addr *addr = context_vip_addr(check->round->context, vip);
     const struct node *self = reach_get_own_node(check->round);
-    struct probe_request request = {.class = PROBE_CLASS_ROUTERS,
+    struct probe_request request = {.class = PROBE_CLASS_OWN,
                                     .timeout_ms = REACH_TIMEOUT_MS,
                                     .on_result = on_router_result,
                                     .ud = check,
@@ -359,7 +353,7 @@ static void check_routed_vip(struct self_check *check, int vip)
         reach_add_result(check->round, vip, REACH_UNKNOWN);
         return;
     }
-    state->due_tick = check->round->tick + REACH_RETRY_TICKS;
+    reach_schedule_turn(check->round, vip, PROBE_CLASS_OWN, REACH_RETRY_TICKS);
     if (state->n_unanswered > REACH_MISSES_MIN) {
         reach_add_result(check->round, vip, REACH_NOT_PASSED);
     } else {
@@ -382,12 +376,8 @@ static void on_retry(void *ud, const struct addr *own, const struct echo_tag *ta
 
 void self_check_poll(struct self_check *check)
 {
-    const struct reach_round *round = check->round;
-    const struct table *table = round->context->table;
     struct pollfd polled[] = {{.fd = check->sockets[0].fd, .events = POLLIN},
                               {.fd = check->sockets[1].fd, .events = POLLIN}};
-    int first = check->last_vip + 1;
-    unsigned n_faults = 0;
 
     /* One poll() is cheaper than reading the two queues of each socket, which are usually empty. */
     if (poll(polled, countof(polled), 0) > 0) {
@@ -395,30 +385,24 @@ void self_check_poll(struct self_check *check)
             echo_receive(socket, RETRIES_PER_TICK, on_retry, check);
         }
     }
-    for (int i = 0; i < table->vips_end && n_faults < FAULTS_PER_TICK; i++) {
-        int slot = (first + i) % table->vips_end;
-        const struct vip *vip = &table->vips[slot];
-        struct own_vip_state *state = &check->vips[slot];
+}
 
-        if (state->moved != vip->moved) {
-            *state =
-                (struct own_vip_state){.moved = vip->moved, .due_tick = round->tick + REACH_SETTLE_TICKS};
-        }
-        if (round->tick < state->due_tick || vip->owner != round->self) {
-            continue;
-        }
-        if (!probe_engine_has_room(round->engine, PROBE_CLASS_ROUTERS)) {
-            return;
-        }
-        check->last_vip = slot;
-        state->due_tick = round->tick + REACH_INTERVAL_TICKS;
-        if (!vip_is_there(vip) || !context_host_has_vip(round->context, vip)) {
-            continue;
-        }
-        if (vip->settings.bgp) {
-            check_routed_vip(check, slot);
-        } else {
-            n_faults += check_vip_on_link(check, slot);
-        }
+void self_check_take_turn(struct self_check *check, int slot)
+{
+    const struct vip *vip = &check->round->context->table->vips[slot];
+
+    reach_schedule_turn(check->round, slot, PROBE_CLASS_OWN, REACH_INTERVAL_TICKS);
+    if (!vip_is_there(vip) || !context_host_has_vip(check->round->context, vip)) {
+        return;
     }
+    if (vip->settings.bgp) {
+        check_routed_vip(check, slot);
+    } else {
+        check_vip_on_link(check, slot);
+    }
+}
+
+void self_check_forget_vip(struct self_check *check, int slot)
+{
+    check->vips[slot] = (struct own_vip_state){};
 }

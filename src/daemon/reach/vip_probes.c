@@ -35,14 +35,11 @@ enum syn_outcome
 /* What is known about a VIP since its last move. */
 struct probe_state
 {
-    uint64_t moved;
-    uint32_t echo_tick;  /* when the next echo request is due */
     uint32_t check_tick; /* when the next check is due */
     uint32_t doubt_tick; /* when the first of the probes was sent that make the VIP a suspect */
     uint8_t n_misses;    /* consecutive echo requests without a reply */
     enum resolution resolution;
     enum syn_outcome syn;
-    bool is_urgent;
     bool is_probed;     /* This node is one of the VIP's probers, and the owner has the address. */
     bool has_replied;   /* The VIP has replied to an echo request. */
     bool passes_echoes; /* It has done so on this owner or an earlier one. */
@@ -64,8 +61,6 @@ struct vip_probes
     struct reach_round *round;
     struct interface_check *links;
     struct arp_check check;
-    uint64_t table_changed;
-    int last_echoed[2]; /* by whether the VIP is urgent */
     int last_checked[N_QUEUES];
     unsigned last_queue;
     uint32_t healthy_tick;
@@ -131,12 +126,6 @@ static struct probe_request make_request(struct vip_probes *probes, const struct
                                   .on_result = on_result,
                                   .ud = probes,
                                   .tag = reach_make_tag(probes->round, vip->slot)};
-}
-
-static void hasten_echo(const struct vip_probes *probes, struct probe_state *state)
-{
-    state->echo_tick = probes->round->tick;
-    state->is_urgent = true;
 }
 
 /* Returns the VIP's resolution. A recent failure of another VIP of its owner stands for it if the owner was
@@ -256,7 +245,7 @@ static void handle_missed_echo(struct vip_probes *probes, const struct probed_vi
     } else if (state->n_misses == REACH_MISSES_MIN) {
         report_silence(probes, vip);
     }
-    hasten_echo(probes, state);
+    reach_schedule_turn(probes->round, vip->slot, PROBE_CLASS_SUSPECT, 0);
 }
 
 static void handle_echo_reply(struct vip_probes *probes, const struct probed_vip *vip, bool is_from_owner)
@@ -343,57 +332,38 @@ static void send_echo(struct vip_probes *probes, const struct probed_vip *vip, e
     }
 }
 
-static void forget_vip(struct vip_probes *probes, int slot)
+static void reset_state(const struct vip_probes *probes, struct probe_state *state, bool passes_echoes)
+{
+    *state = (struct probe_state){.check_tick = probes->round->tick + FIRST_CHECK_TICKS,
+                                  .passes_echoes = passes_echoes};
+}
+
+void vip_probes_forget_vip(struct vip_probes *probes, int slot)
 {
     const struct vip *vip = &probes->round->context->table->vips[slot];
     struct probe_state *state = &probes->vips[slot];
 
-    *state = (struct probe_state){.moved = vip->moved,
-                                  .echo_tick = probes->round->tick + REACH_SETTLE_TICKS,
-                                  .check_tick = probes->round->tick + FIRST_CHECK_TICKS,
-                                  .is_urgent = true,
-                                  .passes_echoes = state->passes_echoes};
+    reset_state(probes, state, state->passes_echoes && vip_is_there(vip) && !vip->fresh);
 }
 
-static void probe_vip(struct vip_probes *probes, int slot, enum probe_class class)
+void vip_probes_take_turn(struct vip_probes *probes, int slot, enum probe_class class)
 {
     struct reach_round *round = probes->round;
     struct probe_state *state = &probes->vips[slot];
     struct probed_vip vip;
 
-    state->echo_tick = round->tick + REACH_INTERVAL_TICKS;
-    state->is_urgent = false;
+    reach_schedule_turn(round, slot, PROBE_CLASS_ROUTINE, REACH_INTERVAL_TICKS);
     if (!describe_vip(round, slot, &vip)) {
         state->is_probed = false;
     } else if (standing_knows_that_owner_lacks_vip(round->context->core, slot, daemon_now())) {
         if (state->is_probed) {
             reach_add_result(round, slot, REACH_UNKNOWN);
         }
-        forget_vip(probes, slot);
+        reset_state(probes, state, state->passes_echoes);
+        reach_schedule_turn(round, slot, PROBE_CLASS_SUSPECT, REACH_SETTLE_TICKS);
     } else {
         state->is_probed = true;
         send_echo(probes, &vip, class);
-    }
-}
-
-static void probe_due_vips(struct vip_probes *probes, bool is_urgent)
-{
-    enum probe_class class = is_urgent ? PROBE_CLASS_SUSPECT : PROBE_CLASS_ROUTINE;
-    int end = probes->round->context->table->vips_end;
-    int first = probes->last_echoed[is_urgent] + 1;
-
-    for (int i = 0; i < end; i++) {
-        int slot = (first + i) % end;
-        const struct probe_state *state = &probes->vips[slot];
-
-        if (state->is_urgent != is_urgent || probes->round->tick < state->echo_tick) {
-            continue;
-        }
-        if (!probe_engine_has_room(probes->round->engine, class)) {
-            return;
-        }
-        probes->last_echoed[is_urgent] = slot;
-        probe_vip(probes, slot, class);
     }
 }
 
@@ -429,7 +399,7 @@ static void finish_check(struct vip_probes *probes, enum resolution resolution)
     state->has_static_entry = found->has_static_entry;
     state->has_other_mac = found->has_static_entry || (found->is_answered && !found->has_owner_mac);
     if (!state->has_replied && state->n_misses == 0) {
-        hasten_echo(probes, state);
+        reach_schedule_turn(probes->round, vip->slot, PROBE_CLASS_SUSPECT, 0);
     }
     if (!found->is_answered && vip->owner_addr.family != 0) {
         *failure = (struct owner_failure){.tick = tick, .link = vip->link, .resolution = resolution};
@@ -515,33 +485,15 @@ void vip_probes_handle_message(struct vip_probes *probes, const struct arp_nd *m
     arp_check_handle_message(&probes->check, probes->round->context->table, message);
 }
 
-static void forget_moved_vips(struct vip_probes *probes)
-{
-    const struct table *table = probes->round->context->table;
-
-    probes->table_changed = table->changed;
-    for (int slot = 0; slot < table->vips_end; slot++) {
-        const struct vip *vip = &table->vips[slot];
-
-        if (probes->vips[slot].moved != vip->moved) {
-            probes->vips[slot].passes_echoes &= vip_is_there(vip) && !vip->fresh;
-            forget_vip(probes, slot);
-        }
-    }
-}
-
-void vip_probes_poll(struct vip_probes *probes)
+void vip_probes_poll(struct vip_probes *probes, bool has_quorum)
 {
     const struct reach_round *round = probes->round;
     struct arp_check *check = &probes->check;
     enum resolution resolution;
 
-    if (!core_has_quorum(round->context->core, daemon_now())) {
+    if (!has_quorum) {
         check->found.n_requests = 0;
-        return; /* Nobody would act on a result. */
-    }
-    if (probes->table_changed != round->context->table->changed) {
-        forget_moved_vips(probes);
+        return;
     }
     if (check->found.n_requests > 0 && arp_check_continue(check, round, &resolution)) {
         if (resolution != RESOLUTION_UNKNOWN) {
@@ -552,6 +504,4 @@ void vip_probes_poll(struct vip_probes *probes)
     if (check->found.n_requests == 0 && round->tick >= check->next_tick) {
         start_next_check(probes);
     }
-    probe_due_vips(probes, true);
-    probe_due_vips(probes, false);
 }

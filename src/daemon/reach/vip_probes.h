@@ -10,8 +10,14 @@ struct vip_probes;
 struct vip_probes *vip_probes_new(struct reach_round *round, struct interface_check *links);
 void vip_probes_free(struct vip_probes *probes);
 
-/* Sends the probes that are due in this tick. */
-void vip_probes_poll(struct vip_probes *probes);
+/* Advances the checks by one tick. */
+void vip_probes_poll(struct vip_probes *probes, bool has_quorum);
+
+/* Sends the VIP an echo request of that class, if this node is one of its probers. */
+void vip_probes_take_turn(struct vip_probes *probes, int slot, enum probe_class class);
+
+/* Discards what is known about a VIP that has moved. */
+void vip_probes_forget_vip(struct vip_probes *probes, int slot);
 
 /* Passes a message of ARP or neighbour discovery to the check that may be waiting for it. */
 void vip_probes_handle_message(struct vip_probes *probes, const struct arp_nd *message);
