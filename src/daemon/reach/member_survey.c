@@ -39,7 +39,8 @@ struct member_survey
     uint64_t samples_due_ms; /* when the VIPs to ask for are chosen again */
     uint64_t tick_due_ms;
     unsigned n_ticks;
-    struct inquiry members[NODES_MAX][N_MEMBER_QUESTIONS];
+    struct inquiry hosts[NODES_MAX];
+    struct inquiry vips[2 * NODES_MAX]; /* by get_sample_index() */
 };
 
 struct member_survey *member_survey_new(const struct context *context, struct probe_engine *engine,
@@ -51,14 +52,6 @@ struct member_survey *member_survey_new(const struct context *context, struct pr
     survey->conflict = conflict;
     survey->engine = engine;
     return survey;
-}
-
-static void end_inquiry(const struct member_survey *survey, struct inquiry *inquiry)
-{
-    if (inquiry->addr.family != 0) {
-        probe_engine_cancel(survey->engine, inquiry, 0);
-    }
-    *inquiry = (struct inquiry){};
 }
 
 void member_survey_close(struct member_survey *survey)
@@ -76,9 +69,9 @@ void member_survey_want_vips(struct member_survey *survey, bool is_wanted)
     survey->wants_vips = is_wanted;
 }
 
-static enum member_question get_question_for_vip(const struct vip *vip)
+static int get_sample_index(int owner, bool is_stateless)
 {
-    return vip->settings.stateless ? MEMBER_STATELESS_VIPS_ANSWER : MEMBER_EXCLUSIVE_VIPS_ANSWER;
+    return 2 * owner + is_stateless;
 }
 
 /* Returns this node's interface in the subnet of `addr`, or NULL. */
@@ -91,74 +84,54 @@ static const struct link *find_own_link(const struct member_survey *survey, cons
     return link != SLOT_NONE ? &table->nodes[self].links[link] : NULL;
 }
 
-/* ---------------------------------------------------------------- What to ask for */
-
-static void choose_hosts(struct member_survey *survey, const struct table *table, bool is_wanted)
-{
-    for (int node = 0; node < NODES_MAX; node++) {
-        struct inquiry *inquiry = &survey->members[node][MEMBER_HOST_RUNS];
-
-        if (is_wanted && has_bit(table->voters, node) && table->nodes[node].id != survey->context->self) {
-            inquiry->addr = table->nodes[node].at.addr;
-        } else if (inquiry->addr.family != 0) {
-            end_inquiry(survey, inquiry);
-        }
-    }
-}
+/* ---------------------------------------------------------------- The requests */
 
 /* The VIPs of one owner and kind fail together, so the first one stands for the others. The rule for
  * stateless VIPs may know their holders, which needs no request. That evidence outlasts a failover. */
-static void choose_vips(struct member_survey *survey, const struct table *table,
-                        enum member_question question)
+static void choose_samples(struct member_survey *survey, const struct table *table)
 {
     const struct context *context = survey->context;
-    const struct addr *samples[NODES_MAX] = {0};
-    bool is_held_elsewhere[NODES_MAX] = {0};
+    bool has_sample[countof(survey->vips)] = {};
+    bool is_held_elsewhere[countof(survey->vips)] = {};
 
     FOR_VIPS(slot, vip, table) {
+        int index = get_sample_index(vip->owner, vip->settings.stateless);
+
         if (!vip->settings.enabled || vip->owner == SLOT_NONE || !vip_is_announced(vip) ||
-            get_question_for_vip(vip) != question || samples[vip->owner] != NULL) {
+            has_sample[index]) {
             continue;
         }
         const struct addr *addr = &vip->address.addr;
         int holder = vip->settings.stateless ? core_get_link_holder(context->core, addr) : SLOT_NONE;
         if (holder != SLOT_NONE) {
-            is_held_elsewhere[vip->owner] |= table->nodes[holder].id != context->self;
-        } else if (find_own_link(survey, table, addr) != NULL) {
-            samples[vip->owner] = addr;
+            is_held_elsewhere[index] |= table->nodes[holder].id != context->self;
+        } else if (find_own_link(survey, table, addr) != nullptr) {
+            has_sample[index] = true;
+            survey->vips[index].addr = *addr;
         }
     }
-    for (int node = 0; node < NODES_MAX; node++) {
-        struct inquiry *inquiry = &survey->members[node][question];
-
-        if (samples[node] != NULL) {
-            inquiry->addr = *samples[node];
-        } else {
-            end_inquiry(survey, inquiry);
-            inquiry->n_requests_left = is_held_elsewhere[node] ? VIP_EVIDENCE_REQUESTS : 0;
+    for (size_t i = 0; i < countof(survey->vips); i++) {
+        if (!has_sample[i]) {
+            survey->vips[i] =
+                (struct inquiry){.n_requests_left = is_held_elsewhere[i] ? VIP_EVIDENCE_REQUESTS : 0};
         }
     }
 }
 
-/* ---------------------------------------------------------------- The requests */
-
-/* Returns the inquiry that has waited longest among those about hosts, or about VIPs. Returns NULL if none is
- * due. */
-static struct inquiry *find_due_inquiry(struct member_survey *survey, bool is_about_host, uint64_t now_ms)
+/* Gives the turn to the inquiry that has waited longest, and returns it. Returns nullptr if none is due. */
+static const struct inquiry *take_turn(struct inquiry *inquiries, size_t n, uint64_t repeat_ms)
 {
-    struct inquiry *oldest = NULL;
+    uint64_t now_ms = daemon_now_ms();
+    struct inquiry *oldest = nullptr;
 
-    for (int node = 0; node < NODES_MAX; node++) {
-        for (int question = 0; question < N_MEMBER_QUESTIONS; question++) {
-            struct inquiry *inquiry = &survey->members[node][question];
-
-            if ((question == MEMBER_HOST_RUNS) != is_about_host || inquiry->addr.family == 0) {
-                continue;
-            }
-            if (now_ms >= inquiry->due_ms && (oldest == NULL || inquiry->due_ms < oldest->due_ms)) {
-                oldest = inquiry;
-            }
+    FOR_FIRST(inquiry, inquiries, n) {
+        if (inquiry->addr.family != 0 && inquiry->due_ms <= (oldest != nullptr ? oldest->due_ms : now_ms)) {
+            oldest = inquiry;
         }
+    }
+    if (oldest != nullptr) {
+        oldest->due_ms = now_ms + repeat_ms;
+        oldest->n_requests_left -= oldest->n_requests_left > 0;
     }
     return oldest;
 }
@@ -170,25 +143,14 @@ static bool awaits_gateway_arbiter(const struct member_survey *survey, const str
            core_is_leased(survey->context->core, daemon_now());
 }
 
-static void send_next_request(struct member_survey *survey, const struct table *table, bool is_about_host,
-                              uint64_t now_ms)
+/* A request without a source address would be a probe, by which a node announces that it takes a VIP. */
+static void send_request(const struct member_survey *survey, const struct table *table,
+                         const struct inquiry *inquiry)
 {
-    struct inquiry *inquiry = find_due_inquiry(survey, is_about_host, now_ms);
+    const struct link *link = inquiry != nullptr ? find_own_link(survey, table, &inquiry->addr) : nullptr;
     struct addr source;
 
-    if (inquiry == NULL) {
-        return;
-    }
-    inquiry->due_ms = now_ms + (is_about_host ? HOST_REPEAT_MS : VIP_REPEAT_MS);
-    if (inquiry->n_requests_left > 0) {
-        inquiry->n_requests_left--;
-    }
-    if (is_about_host && awaits_gateway_arbiter(survey, table)) {
-        return;
-    }
-    /* A request without a source address would be a probe, by which a node announces that it takes a VIP. */
-    const struct link *link = find_own_link(survey, table, &inquiry->addr);
-    if (link != NULL && link_address_beside(link, &inquiry->addr, &source)) {
+    if (link != nullptr && link_address_beside(link, &inquiry->addr, &source)) {
         conflict_solicit(survey->conflict, link->name, &inquiry->addr, &source);
     }
 }
@@ -201,9 +163,16 @@ static void poll_hosts(struct member_survey *survey, const struct table *table, 
         survey->hosts_due_ms = now_ms + HOST_DELAY_MS;
     }
     bool is_wanted = survey->hosts_due_ms != 0 && now_ms >= survey->hosts_due_ms;
-    choose_hosts(survey, table, is_wanted);
-    if (is_wanted) {
-        send_next_request(survey, table, true, now_ms);
+    for (int node = 0; node < NODES_MAX; node++) {
+        if (is_wanted && has_bit(table->voters, node) && table->nodes[node].id != survey->context->self) {
+            survey->hosts[node].addr = table->nodes[node].at.addr;
+        } else {
+            survey->hosts[node] = (struct inquiry){};
+        }
+    }
+    const struct inquiry *inquiry = take_turn(survey->hosts, NODES_MAX, HOST_REPEAT_MS);
+    if (!awaits_gateway_arbiter(survey, table)) {
+        send_request(survey, table, inquiry);
     }
 }
 
@@ -211,11 +180,10 @@ static void poll_vips(struct member_survey *survey, const struct table *table, u
 {
     if (now_ms >= survey->samples_due_ms) {
         survey->samples_due_ms = now_ms + VIP_REPEAT_MS;
-        choose_vips(survey, table, MEMBER_EXCLUSIVE_VIPS_ANSWER);
-        choose_vips(survey, table, MEMBER_STATELESS_VIPS_ANSWER);
+        choose_samples(survey, table);
     }
     for (int i = 0; i < VIP_REQUESTS_PER_TICK; i++) {
-        send_next_request(survey, table, false, now_ms);
+        send_request(survey, table, take_turn(survey->vips, countof(survey->vips), VIP_REPEAT_MS));
     }
 }
 
@@ -246,7 +214,7 @@ static void on_probe_result(const struct probe_request *request, enum probe_resu
         inquiry->is_pinging = false;
         inquiry->has_ping_passed = result == PROBE_ANSWERED;
     }
-    if (probe_is_answer(result)) {
+    if (probe_is_answer(result) && inquiry->addr.family != 0) {
         inquiry->n_requests_left = VIP_EVIDENCE_REQUESTS;
     }
 }
@@ -285,16 +253,16 @@ void member_survey_handle_message(struct member_survey *survey, const struct tab
         return;
     }
     int node = table_node_by_addr(table, &claimed);
-    if (node != SLOT_NONE && survey->members[node][MEMBER_HOST_RUNS].addr.family != 0 &&
+    if (node != SLOT_NONE && survey->hosts[node].addr.family != 0 &&
         member_mac_is_of_interface(&table->nodes[node], message->mac)) {
-        survey->members[node][MEMBER_HOST_RUNS].n_requests_left = HOST_EVIDENCE_REQUESTS;
+        survey->hosts[node].n_requests_left = HOST_EVIDENCE_REQUESTS;
     }
     int slot = survey->wants_vips ? table_vip_by_addr(table, &claimed) : SLOT_NONE;
     if (slot == SLOT_NONE || table->vips[slot].owner == SLOT_NONE) {
         return;
     }
     const struct vip *vip = &table->vips[slot];
-    struct inquiry *inquiry = &survey->members[vip->owner][get_question_for_vip(vip)];
+    struct inquiry *inquiry = &survey->vips[get_sample_index(vip->owner, vip->settings.stateless)];
     if (addr_equal(&inquiry->addr, &claimed) && member_mac_is_of_cluster(table, slot, message->mac)) {
         start_ping(survey, table, inquiry);
     }
@@ -305,7 +273,11 @@ uint64_t member_survey_find_members(const struct member_survey *survey, enum mem
     uint64_t members = 0;
 
     for (int node = 0; node < NODES_MAX; node++) {
-        if (survey->members[node][question].n_requests_left > 0) {
+        int index = get_sample_index(node, question == MEMBER_STATELESS_VIPS_ANSWER);
+        const struct inquiry *inquiry =
+            question == MEMBER_HOST_RUNS ? &survey->hosts[node] : &survey->vips[index];
+
+        if (inquiry->n_requests_left > 0) {
             members |= UINT64_C(1) << node;
         }
     }

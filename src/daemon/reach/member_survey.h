@@ -16,7 +16,6 @@ enum member_question
     MEMBER_EXCLUSIVE_VIPS_ANSWER,
     MEMBER_STATELESS_VIPS_ANSWER,
 };
-#define N_MEMBER_QUESTIONS 3
 
 struct member_survey;
 

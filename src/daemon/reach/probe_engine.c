@@ -71,20 +71,6 @@ static struct flight *find_flight(struct probe_engine *engine, uint64_t token)
     return nullptr;
 }
 
-static void remove_flight(struct probe_engine *engine, struct flight *flight)
-{
-    /* A child process may share the socket for a moment, so closing it need not end its events. */
-    if (flight->fd >= 0) {
-        (void)epoll_ctl(engine->epoll_fd, EPOLL_CTL_DEL, flight->fd, nullptr);
-    }
-    fd_close(&flight->fd);
-    engine->n_flights--;
-    *flight = engine->flights[engine->n_flights];
-    if (engine->n_flights == 0) {
-        timer_stop(&engine->timer);
-    }
-}
-
 static void log_probe(const struct probe_request *request, const char *event)
 {
     static const char *const PROTOCOLS[] = {[PROBE_ECHO] = "icmp", [PROBE_SYN] = "tcp", [PROBE_DNS] = "dns"};
@@ -105,7 +91,16 @@ static void finish_flight(struct probe_engine *engine, struct flight *flight, en
     static_assert(countof(EVENTS) == PROBE_NOT_SENT + 1);
     const struct probe_request request = flight->request;
 
-    remove_flight(engine, flight);
+    /* A child process may share the socket for a moment, so closing it need not end its events. */
+    if (flight->fd >= 0) {
+        (void)epoll_ctl(engine->epoll_fd, EPOLL_CTL_DEL, flight->fd, nullptr);
+    }
+    fd_close(&flight->fd);
+    engine->n_flights--;
+    *flight = engine->flights[engine->n_flights];
+    if (engine->n_flights == 0) {
+        timer_stop(&engine->timer);
+    }
     log_probe(&request, EVENTS[result]);
     if (request.on_result != nullptr && !context_is_closed(engine->context)) {
         request.on_result(&request, result);
@@ -321,17 +316,6 @@ bool probe_engine_send(struct probe_engine *engine, const struct probe_request *
     }
     timer_start_unless_due_sooner(&engine->timer, on_deadline, request->timeout_ms);
     return true;
-}
-
-void probe_engine_cancel(struct probe_engine *engine, const void *ud, uint64_t tag)
-{
-    for (unsigned i = engine->n_flights; i > 0; i--) {
-        struct flight *flight = &engine->flights[i - 1];
-
-        if (flight->request.ud == ud && flight->request.tag == tag) {
-            remove_flight(engine, flight);
-        }
-    }
 }
 
 struct probe_engine *probe_engine_new(const struct context *context)

@@ -28,7 +28,7 @@ enum probe_class
 
 struct probe_request;
 
-/* Receives the result of a probe, once, and never from within probe_engine_send(). It may send and cancel
+/* Receives the result of a probe, once, and never from within probe_engine_send(). It may send
  * probes. It is not called once the daemon closes. */
 typedef void probe_result_fn(const struct probe_request *request, enum probe_result result);
 
@@ -61,9 +61,6 @@ bool probe_engine_has_room(const struct probe_engine *engine, enum probe_class c
  * Returns false if the class has no room, and no result follows then. Any other failure has the result
  * PROBE_NOT_SENT, at the timeout. */
 bool probe_engine_send(struct probe_engine *engine, const struct probe_request *request);
-
-/* Ends the probes that have this `ud` and this `tag`, without a result. */
-void probe_engine_cancel(struct probe_engine *engine, const void *ud, uint64_t tag);
 
 /* Returns whether the result shows that a host has the address. A firewall may answer a SYN in its name. */
 static inline bool probe_is_answer(enum probe_result result)

@@ -177,15 +177,6 @@ static void test_reply_to_query_may_come_from_elsewhere(void **state)
     assert_int_equal(answer_query(server, other), PROBE_ANSWERED_ELSEWHERE);
 }
 
-static void test_cancelled_probe_has_no_result(void **state)
-{
-    assert_true(send_probe(PROBE_SYN, "10.9.0.2", CLOSED_PORT, SHORT_TIMEOUT_MS));
-    assert_true(send_probe(PROBE_SYN, "10.9.0.2", DROPPED_PORT, SHORT_TIMEOUT_MS));
-    probe_engine_cancel(bed->modules.probe_engine, nullptr, CLOSED_PORT);
-    assert_int_equal(await_result(), PROBE_SILENT);
-    assert_int_equal(n_results, 1);
-}
-
 static void test_full_class_leaves_room_for_others(void **state)
 {
     uint64_t start_ms = daemon_now_ms();
@@ -204,7 +195,6 @@ int main(void)
         cmocka_unit_test(test_result_says_what_came_back),
         cmocka_unit_test(test_syn_comes_from_own_address_and_is_never_accepted),
         cmocka_unit_test(test_reply_to_query_may_come_from_elsewhere),
-        cmocka_unit_test(test_cancelled_probe_has_no_result),
         cmocka_unit_test(test_full_class_leaves_room_for_others),
     };
 
