@@ -118,12 +118,12 @@ static int attach_icmp_filter(const struct echo *echo, int fd)
     return socket_filter(fd, filter, countof(filter));
 }
 
-/* Opens a raw ICMP socket with its filter and options. Returns the descriptor or -errno. */
-static int open_icmp_socket(const struct echo *echo)
+int echo_open(struct echo *echo)
 {
     const struct family_constants *constants = get_family_constants(echo);
     AUTO_CLOSE int fd = socket_open(socket_family(echo->family), SOCK_RAW, constants->protocol);
 
+    echo->fd = -1;
     if (fd < 0) {
         return fd;
     }
@@ -139,12 +139,7 @@ static int open_icmp_socket(const struct echo *echo)
     if (err < 0) {
         return err;
     }
-    return fd_take_ownership(&fd);
-}
-
-int echo_open(struct echo *echo)
-{
-    echo->fd = open_icmp_socket(echo);
+    echo->fd = fd_take_ownership(&fd);
     return echo->fd;
 }
 
@@ -169,17 +164,78 @@ static void fill_pktinfo(const struct echo *echo, const struct echo_source *sour
     }
 }
 
-static int send_parts(const struct echo *echo, struct sockaddr_storage *to, const struct echo_source *source,
-                      struct iovec *parts, size_t n_parts)
+static size_t get_packet_size(const struct echo_packet *packet)
 {
-    struct pktinfo_message info;
+    return packet->retry_marker != 0 ? sizeof *packet : PLAIN_PACKET_BYTES;
+}
 
+union ip_header
+{
+    struct iphdr ipv4;
+    struct ip6_hdr ipv6;
+};
+
+/* Builds the packet's IP header, and its checksum for IPv6. Returns the size of the header. */
+static size_t build_ip_header(const struct addr *from, const struct addr *to, struct echo_packet *packet,
+                              union ip_header *ret)
+{
+    size_t size = get_packet_size(packet);
+
+    if (to->family == 4) {
+        /* The kernel fills in the length, the identification and the header's checksum. */
+        ret->ipv4 = (struct iphdr){.version = IPVERSION,
+                                   .ihl = sizeof ret->ipv4 / IPV4_HEADER_WORD_BYTES,
+                                   .ttl = IPDEFTTL,
+                                   .protocol = IPPROTO_ICMP};
+        memcpy(&ret->ipv4.saddr, from->bytes, sizeof ret->ipv4.saddr);
+        memcpy(&ret->ipv4.daddr, to->bytes, sizeof ret->ipv4.daddr);
+        return sizeof ret->ipv4;
+    }
+    ret->ipv6 = (struct ip6_hdr){.ip6_flow = htonl(IPV6_VERSION_WORD),
+                                 .ip6_plen = htons((uint16_t)size),
+                                 .ip6_nxt = IPPROTO_ICMPV6,
+                                 .ip6_hlim = IPDEFTTL};
+    memcpy(&ret->ipv6.ip6_src, from->bytes, sizeof ret->ipv6.ip6_src);
+    memcpy(&ret->ipv6.ip6_dst, to->bytes, sizeof ret->ipv6.ip6_dst);
+    packet->checksum =
+        htons(checksum_with_addresses(from->bytes, to->bytes, IPPROTO_ICMPV6, (const uint8_t *)packet, size));
+    return sizeof ret->ipv6;
+}
+
+/* If a packet brings its own IP header, Linux takes the address that sendmsg() gets for the next hop. */
+static int send_packet(const struct echo *echo, const struct addr *to, const struct echo_source *source,
+                       struct echo_packet packet)
+{
+    const struct family_constants *constants = get_family_constants(echo);
+    bool has_via = source->via.family != 0;
+    union ip_header ip;
+    struct iovec parts[] = {{.iov_base = &ip}, {.iov_base = &packet, .iov_len = get_packet_size(&packet)}};
+    struct sockaddr_storage next_hop;
+    struct pktinfo_message info;
+    struct addr own;
+
+    packet.checksum = 0;
+    if (echo->family == 4) { /* The kernel computes the checksum of ICMPv6 if it builds the header. */
+        packet.checksum = htons(checksum_compute((const uint8_t *)&packet, get_packet_size(&packet)));
+    }
+    if (has_via) {
+        int err = sockaddr_find_source(to, source->ifindex, &own);
+        if (err < 0) {
+            return err;
+        }
+        parts[0].iov_len = build_ip_header(&own, to, &packet, &ip);
+    }
+    int err = socket_set(echo->fd, constants->level, constants->hdrincl_option, has_via);
+    if (err < 0) {
+        return err;
+    }
     fill_pktinfo(echo, source, &info);
     const struct msghdr header = {
-        .msg_name = to,
-        .msg_namelen = sizeof *to,
+        .msg_name = &next_hop,
+        .msg_namelen =
+            sockaddr_from_endpoint(&(struct endpoint){.addr = has_via ? source->via : *to}, &next_hop),
         .msg_iov = parts,
-        .msg_iovlen = n_parts,
+        .msg_iovlen = countof(parts),
         .msg_control = &info,
         .msg_controllen = info.header.cmsg_len,
     };
@@ -191,90 +247,9 @@ static int send_parts(const struct echo *echo, struct sockaddr_storage *to, cons
     return -errno;
 }
 
-static size_t get_packet_size(const struct echo_packet *packet)
-{
-    return packet->retry_marker != 0 ? sizeof *packet : PLAIN_PACKET_BYTES;
-}
-
-static int send_icmp_packet(const struct echo *echo, struct sockaddr_storage *to,
-                            const struct echo_source *source, struct echo_packet packet)
-{
-    size_t size = get_packet_size(&packet);
-
-    packet.checksum = 0;
-    if (echo->family == 4) { /* The kernel computes the checksum of ICMPv6 itself. */
-        packet.checksum = htons(checksum_compute((const uint8_t *)&packet, size));
-    }
-    return send_parts(echo, to, source, &(struct iovec){.iov_base = &packet, .iov_len = size}, 1);
-}
-
-union ip_header
-{
-    struct iphdr ipv4;
-    struct ip6_hdr ipv6;
-};
-
-/* Builds the packet's IP header and sets its checksum. Returns the size of the header. */
-static size_t build_ip_header(const struct addr *from, const struct addr *to, struct echo_packet *packet,
-                              union ip_header *ret)
-{
-    const uint8_t *bytes = (const uint8_t *)packet;
-    size_t size = get_packet_size(packet);
-
-    if (to->family == 4) {
-        /* The kernel fills in the length, the identification and the header's checksum. */
-        ret->ipv4 = (struct iphdr){.version = IPVERSION,
-                                   .ihl = sizeof ret->ipv4 / IPV4_HEADER_WORD_BYTES,
-                                   .ttl = IPDEFTTL,
-                                   .protocol = IPPROTO_ICMP};
-        memcpy(&ret->ipv4.saddr, from->bytes, sizeof ret->ipv4.saddr);
-        memcpy(&ret->ipv4.daddr, to->bytes, sizeof ret->ipv4.daddr);
-        packet->checksum = htons(checksum_compute(bytes, size));
-        return sizeof ret->ipv4;
-    }
-    ret->ipv6 = (struct ip6_hdr){.ip6_flow = htonl(IPV6_VERSION_WORD),
-                                 .ip6_plen = htons((uint16_t)size),
-                                 .ip6_nxt = IPPROTO_ICMPV6,
-                                 .ip6_hlim = IPDEFTTL};
-    memcpy(&ret->ipv6.ip6_src, from->bytes, sizeof ret->ipv6.ip6_src);
-    memcpy(&ret->ipv6.ip6_dst, to->bytes, sizeof ret->ipv6.ip6_dst);
-    packet->checksum = htons(checksum_with_addresses(from->bytes, to->bytes, IPPROTO_ICMPV6, bytes, size));
-    return sizeof ret->ipv6;
-}
-
-/* Sends a request to source->via. If a packet brings its own IP header, Linux takes the address that
- * sendmsg() gets for the next hop. */
-static int send_via_neighbour(const struct echo *echo, const struct addr *to,
-                              const struct echo_source *source, struct echo_packet packet)
-{
-    const struct family_constants *constants = get_family_constants(echo);
-    struct sockaddr_storage next_hop;
-    struct addr own;
-    union ip_header header;
-
-    int err = sockaddr_find_source(to, source->ifindex, &own);
-    if (err < 0) {
-        return err;
-    }
-    (void)sockaddr_from_endpoint(&(struct endpoint){.addr = source->via}, &next_hop);
-    size_t header_size = build_ip_header(&own, to, &packet, &header);
-    struct iovec parts[] = {{.iov_base = &header, .iov_len = header_size},
-                            {.iov_base = &packet, .iov_len = get_packet_size(&packet)}};
-
-    err = socket_set(echo->fd, constants->level, constants->hdrincl_option, 1);
-    if (err < 0) {
-        return err;
-    }
-    err = send_parts(echo, &next_hop, source, parts, countof(parts));
-    /* An option that could be set can be cleared too. */
-    (void)!socket_set(echo->fd, constants->level, constants->hdrincl_option, 0);
-    return err;
-}
-
 int echo_send(const struct echo *echo, const struct addr *to, const struct echo_source *source,
               const struct echo_tag *tag)
 {
-    static const struct echo_source ANY_SOURCE = {0};
     const struct echo_packet packet = {
         .type = get_family_constants(echo)->request_type,
         .id = htons(echo->id),
@@ -282,36 +257,11 @@ int echo_send(const struct echo *echo, const struct addr *to, const struct echo_
         .token = tag->token,
         .retry_marker = htonl(tag->repeated ? RETRY_MARKER : 0),
     };
-    struct sockaddr_storage destination;
 
-    if (echo->fd < 0) {
-        return echo->fd;
-    }
-    if (source != nullptr && source->via.family != 0) {
-        return send_via_neighbour(echo, to, source, packet);
-    }
-    (void)sockaddr_from_endpoint(&(struct endpoint){.addr = *to}, &destination);
-    return send_icmp_packet(echo, &destination, source != NULL ? source : &ANY_SOURCE, packet);
+    return send_packet(echo, to, source, packet);
 }
 
 /* ---------------------------------------------------------------- receiving packets */
-
-/* An echo packet from the socket's receive queue or error queue. */
-struct received_echo
-{
-    struct echo_packet packet;
-    size_t size;                       /* bytes of the packet without its IP header */
-    struct sockaddr_storage peer_name; /* the sender, or the destination of a request that failed */
-    struct endpoint peer;              /* the parsed form of `peer_name` */
-    struct echo_source local;          /* the local address and interface at which the packet arrived */
-};
-
-enum read_result
-{
-    READ_PACKET,
-    READ_UNUSABLE, /* The packet was malformed, or recvmsg() reported the error of an earlier packet. */
-    READ_QUEUE_EMPTY,
-};
 
 /* Returns the destination address and the incoming interface of a received packet. */
 static struct echo_source parse_pktinfo(const struct echo *echo, struct msghdr *header)
@@ -335,98 +285,70 @@ static struct echo_source parse_pktinfo(const struct echo *echo, struct msghdr *
     return local;
 }
 
-/* Reads one packet from the receive queue, or from the error queue if `flags` is MSG_ERRQUEUE. */
-static enum read_result read_icmp_packet(const struct echo *echo, int flags, struct received_echo *received)
+/* Replies to the retried request of another node from the address that it has asked, as the kernel does.
+ * Returns whether the local firewall has dropped the reply. */
+static bool is_reply_dropped(const struct echo *echo, struct echo_packet packet, const struct addr *peer,
+                             struct echo_source local)
+{
+    if (local.ifindex == LOOPBACK_IFINDEX) {
+        return false;
+    }
+    if (!addr_needs_zone(peer)) {
+        local.ifindex = 0; /* The routes choose the interface. */
+    }
+    packet.type = get_family_constants(echo)->reply_type;
+    return send_packet(echo, peer, &local, packet) == -EPERM;
+}
+
+/* Handles one packet of the receive queue or of the error queue. Returns false if that queue is empty. */
+static bool receive_packet(const struct echo *echo, bool is_error, echo_cb *cb, void *ud)
 {
     alignas(struct pktinfo_message) char control[CONTROL_BUFFER_BYTES];
-    uint8_t bytes[RECEIVE_BUFFER_BYTES] = {0};
-    struct iovec vector = {.iov_base = bytes, .iov_len = sizeof bytes};
+    uint8_t bytes[RECEIVE_BUFFER_BYTES] = {};
+    struct sockaddr_storage name; /* the sender, or the destination of a request that has failed */
     struct msghdr header = {
-        .msg_name = &received->peer_name,
-        .msg_namelen = sizeof received->peer_name,
-        .msg_iov = &vector,
+        .msg_name = &name,
+        .msg_namelen = sizeof name,
+        .msg_iov = &(struct iovec){.iov_base = bytes, .iov_len = sizeof bytes},
         .msg_iovlen = 1,
         .msg_control = control,
         .msg_controllen = sizeof control,
     };
-    ssize_t n_bytes = recvmsg(echo->fd, &header, MSG_DONTWAIT | flags);
+    struct endpoint peer;
+    struct echo_packet packet;
 
+    ssize_t n_bytes = recvmsg(echo->fd, &header, is_error ? MSG_DONTWAIT | MSG_ERRQUEUE : MSG_DONTWAIT);
     if (n_bytes < 0) {
-        return errno == EAGAIN ? READ_QUEUE_EMPTY : READ_UNUSABLE;
+        return errno != EAGAIN; /* Any other error is that of an earlier packet. */
     }
-    size_t ip_header_bytes = 0;
-    if (echo->family == 4 && flags != MSG_ERRQUEUE) {
-        ip_header_bytes = (size_t)(bytes[0] & IPV4_HEADER_WORDS_MASK) * IPV4_HEADER_WORD_BYTES;
+    size_t ip_bytes = 0;
+    if (echo->family == 4 && !is_error) {
+        ip_bytes = (size_t)(bytes[0] & IPV4_HEADER_WORDS_MASK) * IPV4_HEADER_WORD_BYTES;
     }
-    if ((size_t)n_bytes < ip_header_bytes + PLAIN_PACKET_BYTES) {
-        return READ_UNUSABLE;
+    if ((size_t)n_bytes < ip_bytes + PLAIN_PACKET_BYTES || !sockaddr_to_endpoint(&name, &peer)) {
+        return true;
     }
-    if (!sockaddr_to_endpoint(&received->peer_name, &received->peer)) {
-        return READ_UNUSABLE;
-    }
-    memcpy(&received->packet, bytes + ip_header_bytes, sizeof received->packet);
-    received->size = (size_t)n_bytes - ip_header_bytes;
-    received->local = parse_pktinfo(echo, &header);
-    return READ_PACKET;
-}
+    memcpy(&packet, bytes + ip_bytes, sizeof packet);
+    const struct echo_tag tag = {.number = ntohs(packet.sequence), .token = packet.token};
+    const struct echo_source local = parse_pktinfo(echo, &header);
 
-/* Replies to the retried request of another node. Returns whether the local firewall dropped the reply. */
-static bool send_reply_and_detect_firewall_drop(const struct echo *echo, struct received_echo *request)
-{
-    if (!echo->answers || request->local.ifindex == LOOPBACK_IFINDEX) {
-        return false;
-    }
-    if (request->size != sizeof request->packet) {
-        return false;
-    }
-    /* The source of the reply is the destination of the request, as in the kernel's own reply. */
-    const struct echo_source source = {.from = request->local.from};
-    struct echo_packet reply = request->packet;
-    reply.type = get_family_constants(echo)->reply_type;
-    return send_icmp_packet(echo, &request->peer_name, &source, reply) == -EPERM;
-}
-
-static void handle_icmp_packet(const struct echo *echo, struct received_echo *received, bool is_error,
-                               echo_cb *cb, void *ud)
-{
-    const struct echo_packet *packet = &received->packet;
-    const struct echo_tag tag = {.number = ntohs(packet->sequence), .token = packet->token};
-    bool is_request = packet->type == ICMP_ECHO || packet->type == ICMP6_ECHO_REQUEST;
-
-    if (is_request && !is_error) {
-        if (send_reply_and_detect_firewall_drop(echo, received)) {
-            cb(ud, &received->local.from, &tag, ECHO_REPLY_BLOCKED);
+    if (!is_error && packet.type == get_family_constants(echo)->request_type) {
+        bool is_retry = echo->answers && (size_t)n_bytes == ip_bytes + sizeof packet;
+        if (is_retry && is_reply_dropped(echo, packet, &peer.addr, local)) {
+            cb(ud, &local.from, &tag, ECHO_REPLY_BLOCKED);
         }
-        return;
+    } else if (packet.id == htons(echo->id)) {
+        enum echo_outcome reply = local.ifindex == LOOPBACK_IFINDEX ? ECHO_REPLIED_LOCALLY : ECHO_REPLIED;
+        cb(ud, &peer.addr, &tag, is_error ? ECHO_UNREACHABLE : reply);
     }
-    if (packet->id != htons(echo->id)) {
-        return;
-    }
-    enum echo_outcome outcome = ECHO_REPLIED;
-    if (is_error) {
-        outcome = ECHO_UNREACHABLE;
-    } else if (received->local.ifindex == LOOPBACK_IFINDEX) {
-        outcome = ECHO_REPLIED_LOCALLY;
-    }
-    cb(ud, &received->peer.addr, &tag, outcome);
+    return true;
 }
 
-/* Handles up to `max` packets of the receive queue, or of the error queue if `flags` is MSG_ERRQUEUE. */
-static void drain_socket_queue(const struct echo *echo, int flags, unsigned max, echo_cb *cb, void *ud)
+/* The callback may close the socket. */
+static void drain_queue(const struct echo *echo, bool is_error, unsigned max, echo_cb *cb, void *ud)
 {
-    for (unsigned i = 0; i < max; i++) {
-        struct received_echo received;
-
-        if (echo->fd < 0) {
-            return;
-        }
-        switch (read_icmp_packet(echo, flags, &received)) {
-        case READ_PACKET:
-            handle_icmp_packet(echo, &received, flags == MSG_ERRQUEUE, cb, ud);
-            break;
-        case READ_UNUSABLE:
-            break;
-        case READ_QUEUE_EMPTY:
+    for (unsigned i = 0; i < max && echo->fd >= 0; i++) {
+        if (!receive_packet(echo, is_error, cb, ud)) {
             return;
         }
     }
@@ -434,6 +356,6 @@ static void drain_socket_queue(const struct echo *echo, int flags, unsigned max,
 
 void echo_receive(const struct echo *echo, unsigned max, echo_cb *cb, void *ud)
 {
-    drain_socket_queue(echo, MSG_ERRQUEUE, max, cb, ud);
-    drain_socket_queue(echo, 0, max, cb, ud);
+    drain_queue(echo, true, max, cb, ud);
+    drain_queue(echo, false, max, cb, ud);
 }

@@ -16,7 +16,7 @@
 /* A raw ICMP socket of one address family. The caller sets all fields except `fd` before echo_open(). */
 struct echo
 {
-    int fd;         /* The caller closes the socket. The value is -errno if echo_open() failed. */
+    int fd;         /* The caller closes the socket. The value is -1 if echo_open() failed. */
     uint8_t family; /* 4 or 6 */
     uint16_t id;    /* the ICMP identifier of the requests that this socket sends */
     bool answers;   /* The socket replies to the retried echo requests of other nodes. */
@@ -53,7 +53,7 @@ struct echo_source
     struct addr via;
 };
 
-/* Sends one echo request. `source` may be NULL. Returns 0, or -errno if nothing was sent. */
+/* Sends one echo request. Returns 0, or -errno if nothing was sent. */
 [[nodiscard]] int echo_send(const struct echo *echo, const struct addr *to, const struct echo_source *source,
                             const struct echo_tag *tag);
 
