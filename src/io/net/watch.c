@@ -61,7 +61,6 @@ struct port
     struct watch *watch; /* which it holds */
     int fd, ifindex; /* The index is ANY_IFINDEX for an unbound socket. */
     uint16_t protocol;
-    char name[DEV_SIZE];
     uint64_t window_start_ms;
     unsigned n_requests; /* the requests for a hardware address since then */
 };
@@ -182,20 +181,6 @@ static bool make_ranges(const uint32_t *numbers, size_t n, uint32_t gap, struct 
 
 /* ---- frames ---- */
 
-/* Returns the name of the interface on which the port received a frame, or NULL if that is not watched. */
-static const char *find_link_name(const struct port *port, int ifindex)
-{
-    if (port->ifindex != ANY_IFINDEX) {
-        return port->name;
-    }
-    FOR_FIRST(link, port->watch->links, port->watch->n_links) {
-        if (link->ifindex == ifindex) {
-            return link->name;
-        }
-    }
-    return NULL;
-}
-
 static bool is_vrrp_frame(uint16_t ethertype, const uint8_t *frame, size_t size)
 {
     if (ethertype == ETH_P_ARP) {
@@ -206,20 +191,6 @@ static bool is_vrrp_frame(uint16_t ethertype, const uint8_t *frame, size_t size)
     }
     size_t protocol_offset = ethertype == ETH_P_IP ? IPV4_PROTOCOL : IPV6_PROTOCOL;
     return frame[protocol_offset] == VRRP;
-}
-
-/* Returns whether the message asks for the hardware address of another host. */
-static bool is_address_resolution(const struct arp_nd *message)
-{
-    switch (message->kind) {
-    case ARP_ND_ARP_REQUEST:
-    case ARP_ND_SOLICITATION:
-        return !addr_equal(&message->target, &message->sender);
-    case ARP_ND_ARP_REPLY:
-    case ARP_ND_ADVERTISEMENT:
-        break;
-    }
-    return false;
 }
 
 static void take_frame(struct port *port, const char *dev, const uint8_t *frame, size_t size)
@@ -247,7 +218,8 @@ static void take_frame(struct port *port, const char *dev, const uint8_t *frame,
     if (watch->ops.message != NULL && !uv_is_closing((uv_handle_t *)&port->poll)) {
         watch->ops.message(watch->ud, &message, dev);
     }
-    bool seeks = claims && is_address_resolution(&message);
+    bool is_request = message.kind == ARP_ND_ARP_REQUEST || message.kind == ARP_ND_SOLICITATION;
+    bool seeks = claims && is_request && !addr_equal(&message.target, &message.sender);
     port->n_requests += seeks;
     if (seeks && !uv_is_closing((uv_handle_t *)&port->poll)) {
         watch->ops.sought(watch->ud, &message.target, &message.sender, message.mac, dev);
@@ -307,6 +279,18 @@ static void pause_if_flooded(struct port *port)
     }
 }
 
+/* An interface may be watched under several names, and a callback may replace the list. */
+static void take_frame_for_each_name(struct port *port, int ifindex, const uint8_t *frame, size_t size)
+{
+    for (int i = 0; i < port->watch->n_links && !uv_is_closing((uv_handle_t *)&port->poll); i++) {
+        const struct watched_link link = port->watch->links[i];
+
+        if (link.ifindex == ifindex) {
+            take_frame(port, link.name, frame, size);
+        }
+    }
+}
+
 static void on_readable(uv_poll_t *poll, int status, int events)
 {
     struct port *port = poll->data;
@@ -314,14 +298,10 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 
     for (int i = 0; i < FRAMES_PER_TURN && !uv_is_closing((uv_handle_t *)poll); i++) {
         struct sockaddr_ll from = {0};
-        socklen_t from_len = sizeof from;
-        ssize_t size = recvfrom(port->fd, frame, sizeof frame, 0, (struct sockaddr *)&from, &from_len);
-        const char *name = find_link_name(port, from.sll_ifindex);
-        if (size >= 0 && name) {
-            char dev[DEV_SIZE]; /* A callback may replace watch->links. */
-            TEXT_COPY(dev, name);
-            take_frame(port, dev, frame, (size_t)size);
-        } else if (size < 0 && errno == EAGAIN) {
+        ssize_t size = recvfrom(port->fd, frame, sizeof frame, 0, (struct sockaddr *)&from, &(socklen_t){sizeof from});
+        if (size >= 0) {
+            take_frame_for_each_name(port, port->ifindex != ANY_IFINDEX ? port->ifindex : from.sll_ifindex, frame, (size_t)size);
+        } else if (errno == EAGAIN) {
             pause_if_flooded(port);
             break;
         } /* else ENETDOWN, once: the interface went down or away */
@@ -329,7 +309,7 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 }
 
 /* Its socket has never received a frame from elsewhere: protocol 0 until filter and interface are set. */
-static int open_port(struct watch *watch, const char *name, int ifindex, uint16_t protocol)
+static int open_port(struct watch *watch, int ifindex, uint16_t protocol)
 {
     const struct sockaddr_ll at = {.sll_family = AF_PACKET, .sll_protocol = htons(protocol), .sll_ifindex = ifindex};
     AUTO_CLOSE int fd = socket_open(AF_PACKET, SOCK_RAW, 0);
@@ -354,7 +334,6 @@ static int open_port(struct watch *watch, const char *name, int ifindex, uint16_
         return -ENOMEM;
     }
     *port = (struct port){.next = watch->ports, .watch = watch, .fd = fd, .ifindex = ifindex, .protocol = protocol, .poll.handle.data = port};
-    TEXT_COPY(port->name, name);
     err = uv_poll_init(watch->handles.loop, &port->poll.handle, fd);
     if (err < 0) {
         free(port);
@@ -366,27 +345,26 @@ static int open_port(struct watch *watch, const char *name, int ifindex, uint16_
     return handles_start_lasting_poll(&port->poll, on_readable);
 }
 
-/* Returns whether the port belongs to the interface, which is named "*" and has ANY_IFINDEX for unbound ones. */
-static bool is_port_of(const struct port *port, const struct watched_link *link)
+static int get_bound_ifindex(const struct watch *watch, const struct watched_link *link)
 {
-    return port->ifindex == link->ifindex && streq(port->name, link->name);
+    return watch->n_links > BOUND_LINKS_MAX ? ANY_IFINDEX : link->ifindex;
 }
 
-static bool is_protocol_wanted(const struct watch *watch, uint16_t protocol)
+static bool is_port_wanted(const struct watch *watch, int ifindex, uint16_t protocol)
 {
-    return protocol != ETH_P_IP || watch->routers;
+    FOR_FIRST(link, watch->links, watch->n_links) {
+        if (get_bound_ifindex(watch, link) == ifindex) {
+            return protocol != ETH_P_IP || watch->routers;
+        }
+    }
+    return false;
 }
 
-/* Closes the ports that belong to none of the `n` links, or whose protocol is no longer wanted. */
-static void close_others(struct watch *watch, const struct watched_link *links, int n)
+static void close_unwanted_ports(struct watch *watch)
 {
     for (struct port **at = &watch->ports; *at;) {
         struct port *port = *at;
-        int i = 0;
-        while (i < n && !is_port_of(port, &links[i])) {
-            i++;
-        }
-        if (i < n && is_protocol_wanted(watch, port->protocol)) {
+        if (is_port_wanted(watch, port->ifindex, port->protocol)) {
             at = &port->next;
         } else {
             *at = port->next;
@@ -395,37 +373,21 @@ static void close_others(struct watch *watch, const struct watched_link *links, 
     }
 }
 
-static bool has_port(const struct watch *watch, const struct watched_link *link, uint16_t protocol)
+/* Returns 0 or a negative errno. */
+static int open_port_if_missing(struct watch *watch, const struct watched_link *link, uint16_t protocol)
 {
+    int ifindex = get_bound_ifindex(watch, link);
+
     for (const struct port *port = watch->ports; port; port = port->next) {
-        if (port->protocol == protocol && is_port_of(port, link)) {
-            return true;
+        if (port->protocol == protocol && port->ifindex == ifindex) {
+            return 0;
         }
     }
-    return false;
-}
-
-/* Opens the missing ports of the `n` links, and closes all others. Returns 0 or the first negative errno. */
-static int reconcile_ports(struct watch *watch, const struct watched_link *links, int n)
-{
-    int first_err = 0;
-
-    FOR_FIRST(link, links, n) {
-        FOR_ALL(protocol, PROTOCOLS) {
-            if (!is_protocol_wanted(watch, *protocol) || has_port(watch, link, *protocol)) {
-                continue;
-            }
-            int err = open_port(watch, link->name, link->ifindex, *protocol);
-            if (err) {
-                log_write(LOG_WATCH, "dev=%s error=\"%s\"", link->name, strerror(-err));
-            }
-            if (first_err == 0) {
-                first_err = err;
-            }
-        }
+    int err = is_port_wanted(watch, ifindex, protocol) ? open_port(watch, ifindex, protocol) : 0;
+    if (err) {
+        log_write(LOG_WATCH, "dev=%s error=\"%s\"", link->name, strerror(-err));
     }
-    close_others(watch, links, n);
-    return first_err;
+    return err;
 }
 
 /* ---- what is called from outside ---- */
@@ -449,14 +411,15 @@ int watch_init(struct watch **ret, uv_loop_t *loop, struct worker *worker, const
 void watch_close(struct watch *watch)
 {
     if (watch) {
-        close_others(watch, NULL, 0);
+        watch->n_links = 0;
+        close_unwanted_ports(watch);
         handles_close(watch);
     }
 }
 
 int watch_set_links(struct watch *watch, const char (*names)[DEV_SIZE], int n)
 {
-    static const struct watched_link ANY_LINK = {.ifindex = ANY_IFINDEX, .name = "*"};
+    int first_err = 0;
     AUTO_CLOSE int fd = socket_open(AF_INET, SOCK_DGRAM, 0); /* closing one of AF_PACKET waits for all processors, 100 ms and more on busy ones */
 
     if (fd < 0) {
@@ -474,10 +437,14 @@ int watch_set_links(struct watch *watch, const char (*names)[DEV_SIZE], int n)
             TEXT_COPY(link->name, names[i]);
         }
     }
-    if (watch->n_links > BOUND_LINKS_MAX) {
-        return reconcile_ports(watch, &ANY_LINK, 1);
+    FOR_FIRST(link, watch->links, watch->n_links) {
+        FOR_ALL(protocol, PROTOCOLS) {
+            int err = open_port_if_missing(watch, link, *protocol);
+            first_err = first_err != 0 ? first_err : err;
+        }
     }
-    return reconcile_ports(watch, watch->links, watch->n_links);
+    close_unwanted_ports(watch);
+    return first_err;
 }
 
 bool watch_set_routers(struct watch *watch, bool on)
