@@ -183,6 +183,35 @@ static void test_a_limit_that_another_host_uses_up_moves_nothing(void **state)
     }
 }
 
+static void test_a_limit_that_passes_some_pings_is_no_fault_and_is_left_to_others(void **state)
+{
+    for (int phase = 0; phase < N_PHASES; phase++) {
+        for (int period = 2; period < SECOND; period++) {
+            struct site site = open_site(phase, true);
+
+            site.outsider_period = period;
+            assert_false(moves_within(&site, MINUTE));
+            site.nodes[0].n_pings = 0;
+            for (int i = 0; i < MINUTE; i++) {
+                assert_false(moves_within(&site, 1));
+                assert_int_equal(site.nodes[0].recorded, GATEWAY_CONTACT_GOOD);
+            }
+            assert_in_range(site.nodes[0].n_pings, 1, 40);
+        }
+    }
+}
+
+static void test_a_partition_after_a_silence_for_all_isolates_nobody(void **state)
+{
+    struct site site = open_site(0, false);
+
+    silence_gateway(&site, true);
+    assert_false(moves_within(&site, 10 * SECOND));
+    site.is_holder_parted = true;
+    assert_false(moves_within(&site, MINUTE));
+    assert_false(gateway_watch_is_isolated(&site.nodes[0].watch));
+}
+
 static void test_a_lost_uplink_counts_without_pings_unless_all_have_lost_it(void **state)
 {
     struct site site = {0};
@@ -205,6 +234,8 @@ int main(void)
         cmocka_unit_test(test_a_holder_behind_a_firewall_is_isolated_within_a_second),
         cmocka_unit_test(test_a_gateway_that_fails_for_all_moves_nothing),
         cmocka_unit_test(test_a_limit_that_another_host_uses_up_moves_nothing),
+        cmocka_unit_test(test_a_limit_that_passes_some_pings_is_no_fault_and_is_left_to_others),
+        cmocka_unit_test(test_a_partition_after_a_silence_for_all_isolates_nobody),
         cmocka_unit_test(test_a_lost_uplink_counts_without_pings_unless_all_have_lost_it),
     };
 
