@@ -11,6 +11,7 @@ import services
 import outage
 import release
 import stateless
+import storm
 
 COLUMNS = ["Comparison", "Result", "Target, at most", "Met"]
 
@@ -112,7 +113,7 @@ def compare_with_last_release(rows):
 COMPARISONS = {"idle": idle.compare, "kubernetes": kubernetes.compare, "stateless": stateless.compare, "drain": drain.compare,
                "outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
                "growth": compare_sizes, "ipvs": compare_instructions, "connections": compare_survivors,
-               "bgp": compare_routed_outages, "routes": compare_route_changes,
+               "bgp": compare_routed_outages, "routes": compare_route_changes, "storm": storm.compare,
                "kept": compare_kept_costs, "instructions": compare_with_last_release}  # fmt: skip
 
 

@@ -38,6 +38,7 @@
 /* The addresses that the other node of a pair has on its links to the gateway, if that is or may become the arbiter. */
 struct peer_addresses
 {
+    struct addr gateway;
     unsigned n;
     struct addr list[PEER_ADDRESSES_MAX];
 };
@@ -103,14 +104,15 @@ static uint8_t hash_vip_address(const struct addr *addr)
     return (uint8_t)(1 + fnv32_hash(addr, sizeof *addr) % UINT8_MAX);
 }
 
-static void on_sought(void *ud, const struct addr *target, const struct addr *user, const uint8_t mac[MAC_SIZE], const char *dev)
+/* Returns whether the number of known clients has grown. */
+static bool on_sought(void *ud, const struct addr *target, const struct addr *user, const uint8_t mac[MAC_SIZE], const char *dev)
 {
     struct conflict_detector *detector = ud;
     const struct addr in_table = address_in_table(detector, target, dev);
     const struct addr *addr = &in_table;
 
     if (table_vip_by_addr(detector->context->table, addr) == SLOT_NONE || netlink_has_mac(detector->context->netlink, mac)) {
-        return;
+        return false;
     }
     struct use *near = &detector->uses[(fnv64_update(fnv64_update(FNV64_OFFSET_BASIS, addr, sizeof *addr), user, sizeof *user) >> 16) % USERS_MAX];
     struct use *place = near + detector->turn++ % NEAR; /* another one gives way, unless there is room */
@@ -120,9 +122,11 @@ static void on_sought(void *ud, const struct addr *target, const struct addr *us
             break;
         }
     }
+    bool was_free = place->vip.family == 0;
     *place = (struct use){.vip = *addr, .user.addr = *user};
     memcpy(place->user.mac, mac, MAC_SIZE);
     detector->vip_hashes[place - detector->uses] = hash_vip_address(addr);
+    return was_free;
 }
 
 bool conflict_find_next_client(const struct conflict_detector *detector, uint16_t vip, uint32_t *cursor, struct vip_client *ret)
@@ -452,6 +456,7 @@ static void list_peer_addresses(const struct context *context, struct peer_addre
 {
     const struct addr gateway = context->table->pair.gateway;
 
+    ret->gateway = gateway;
     ret->n = 0;
     if (gateway.family == 0) {
         return;
@@ -478,7 +483,7 @@ static void set_address_filter(struct conflict_detector *detector)
     FOR_FIRST(addr, detector->peer.list, detector->peer.n) {
         detector->watched[n++] = *addr;
     }
-    int err = watch_set_addresses(detector->watch, detector->watched, n);
+    int err = watch_set_addresses(detector->watch, detector->watched, n, &detector->peer.gateway);
     detector->has_filter = log_error(LOG_NETLINK, "setting the ARP filter that detects address conflicts", err) == 0;
     pages_give_back(detector->watched, n * sizeof detector->watched[0]);
 }
@@ -493,7 +498,7 @@ bool conflict_table_changed(struct conflict_detector *detector, uint64_t address
     }
     struct peer_addresses peer = {0};
     list_peer_addresses(detector->context, &peer);
-    bool has_peer_changed = peer.n != detector->peer.n || memcmp(peer.list, detector->peer.list, sizeof peer.list) != 0;
+    bool has_peer_changed = peer.n != detector->peer.n || !addr_equal(&peer.gateway, &detector->peer.gateway) || memcmp(peer.list, detector->peer.list, sizeof peer.list) != 0;
 
     /* Most changes of the table only move VIPs, and building the filter sorts all addresses. */
     if (!detector->has_filter || addresses_version != detector->addresses_version || has_peer_changed) {

@@ -2,11 +2,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/big_endian.h"
 #include "io/net/watch.h"
 
-/* Two AF_PACKET sockets for each interface, bound to it: for ARP, with a filter for what is about VIPs, as each ARP request that anybody broadcasts
- * would wake the loop; and for IPv6, of which neighbour solicitations and advertisements alone pass. One for all protocols would be in the way of every packet, also of those that services send on. The kernel fence
+/* Two AF_PACKET sockets for each interface, bound to it: for ARP and for IPv6. Their filters pass only what is about VIPs
+ * (watch_filter.h). One for all protocols would be in the way of every packet, also of those that services send on. The kernel fence
  * passes all claims, and probes as long as the lease runs.
  *
  * A host with more than BOUND_LINKS_MAX watched interfaces uses one unbound socket for each protocol instead. With hundreds of sockets, each new VIP
@@ -22,26 +21,21 @@
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <net/if.h>
-#include <net/if_arp.h>
 
 #include "base/log.h"
 #include "io/net/device.h"
+#include "io/net/watch_filter.h"
 #include "io/process/worker.h"
 #include "wire/arp_nd.h"
 
 #define FRAMES_PER_TURN 64 /* of one interface */
-/* After so many requests within FLOOD_WINDOW_MS, a socket is read only every FLOOD_PAUSE_MS. Its buffer holds what comes meanwhile. */
-#define FLOOD_REQUESTS 32
-#define FLOOD_WINDOW_MS 32
-#define FLOOD_PAUSE_MS 3
+/* So many useless requests of one group within STORM_WINDOW_MS are a storm. The filter then drops the group for up to MUTE_MS. */
+constexpr uint8_t STORM_REQUESTS = 16;
+constexpr uint64_t STORM_WINDOW_MS = 1000;
+constexpr uint64_t MUTE_MS = 10000;
 #define BOUND_LINKS_MAX 16
 #define FRAME_SIZE 2048    /* the rest of a longer one is of no interest */
 #define RECEIVE_BUFFER (256 * 1024)
-#define RANGES_MAX 64 /* of addresses that the filter takes: the kernel has little room for it (net.core.optmem_max) */
-
-#define VRRP 112 /* CARP has the same number */
-#define IPV4_PROTOCOL 23 /* where a frame has it */
-#define IPV6_PROTOCOL 20
 
 static const uint16_t PROTOCOLS[] = {ETH_P_ARP, ETH_P_IPV6, ETH_P_IP}; /* the last one is for VRRP alone */
 
@@ -62,24 +56,15 @@ struct port
     int fd, ifindex; /* The index is ANY_IFINDEX for an unbound socket. */
     uint16_t protocol;
     uint64_t window_start_ms;
-    unsigned n_requests; /* the requests for a hardware address since then */
-};
-
-struct ranges /* of IPv4 addresses */
-{
-    bool all;
-    unsigned n;
-    struct range
-    {
-        uint32_t first, last;
-    } of[RANGES_MAX];
+    uint8_t n_useless[WATCH_GROUPS_N]; /* requests since then */
+    uint32_t muted_groups;
 };
 
 struct watch
 {
     struct handles handles;
-    uv_timer_t resume_timer;
-    struct ranges ranges;
+    uv_timer_t unmute_timer;
+    struct watch_filter filter;
     bool routers; /* VRRP is listened for */
     struct watch_ops ops;
     void *ud;
@@ -90,93 +75,45 @@ struct watch
     struct watched_link links[LINKS_MAX];
 };
 
-/* ---- the kernel's filter ---- */
+/* ---- storms ---- */
 
-#define RANGE_STEPS 3
-#define FILTER_MAX (32 + 2 * RANGES_MAX * RANGE_STEPS)
-static_assert(FILTER_MAX <= BPF_MAXINSNS, "the kernel takes it");
-
-struct filter
+static void set_muted_groups(struct port *port, uint32_t groups)
 {
-    struct sock_filter steps[FILTER_MAX];
-    unsigned short n;
-};
-
-static void step(struct filter *filter, uint16_t code, uint32_t k, uint8_t yes, uint8_t no)
-{
-    filter->steps[filter->n++] = (struct sock_filter){.code = code, .jt = yes, .jf = no, .k = k};
-}
-
-/* Takes the frame if the four bytes at that place are one of the addresses. */
-static void take_addresses(struct filter *filter, uint32_t at, const struct ranges *ranges)
-{
-    step(filter, BPF_LD | BPF_W | BPF_ABS, at, 0, 0);
-    for (unsigned i = 0; i < ranges->n; i++) {
-        step(filter, BPF_JMP | BPF_JGE | BPF_K, ranges->of[i].first, 0, 2);
-        step(filter, BPF_JMP | BPF_JGT | BPF_K, ranges->of[i].last, 1, 0);
-        step(filter, BPF_RET | BPF_K, FRAME_SIZE, 0, 0);
+    if (groups == port->muted_groups) {
+        return;
+    }
+    port->muted_groups = groups;
+    int err = watch_filter_attach(&port->watch->filter, port->fd, port->protocol, groups);
+    if (err < 0) {
+        log_write(LOG_WATCH, "dev=* error=\"%s\"", strerror(-err));
     }
 }
 
-/* In classic BPF, for a socket of that protocol. Frames of a VLAN without an interface here are taken for another host's, and are none of this network.
- * Then ARP, by its addresses, or if it answers this host; ICMPv6 of type 135 or 136 directly behind IPv6; and VRRP. */
-static void make_filter(struct filter *filter, uint16_t protocol, const struct ranges *ranges)
+static void on_unmute(uv_timer_t *timer)
 {
-    filter->n = 0;
-    step(filter, BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_PKTTYPE), 0, 0);
-    step(filter, BPF_ST, 0, 0, 0); /* for later: M[0] */
-    step(filter, BPF_JMP | BPF_JEQ | BPF_K, PACKET_OTHERHOST, 0, 1);
-    step(filter, BPF_RET | BPF_K, 0, 0, 0);
-    if (protocol == ETH_P_ARP && !ranges->all) {
-        step(filter, BPF_LD | BPF_H | BPF_ABS, 20, 0, 0); /* the operation */
-        step(filter, BPF_JMP | BPF_JEQ | BPF_K, ARPOP_REPLY, 0, 3);
-        step(filter, BPF_LD | BPF_MEM, 0, 0, 0);
-        step(filter, BPF_JMP | BPF_JEQ | BPF_K, PACKET_HOST, 0, 1);
-        step(filter, BPF_RET | BPF_K, FRAME_SIZE, 0, 0);
-        take_addresses(filter, 28, ranges); /* the sender's */
-        take_addresses(filter, 38, ranges); /* the target's */
-        step(filter, BPF_RET | BPF_K, 0, 0, 0);
-    } else if (protocol != ETH_P_ARP) {
-        step(filter, BPF_LD | BPF_B | BPF_ABS, protocol == ETH_P_IP ? IPV4_PROTOCOL : IPV6_PROTOCOL, 0, 0);
-        step(filter, BPF_JMP | BPF_JEQ | BPF_K, VRRP, 4, 0);
-        step(filter, BPF_JMP | BPF_JEQ | BPF_K, protocol == ETH_P_IP ? VRRP : IPPROTO_ICMPV6, 0, 4);
-        step(filter, BPF_LD | BPF_B | BPF_ABS, 54, 0, 0);
-        step(filter, BPF_JMP | BPF_JEQ | BPF_K, 135, 1, 0);
-        step(filter, BPF_JMP | BPF_JEQ | BPF_K, 136, 0, 1);
-        step(filter, BPF_RET | BPF_K, FRAME_SIZE, 0, 0);
-        step(filter, BPF_RET | BPF_K, 0, 0, 0);
+    const struct watch *watch = timer->data;
+
+    for (struct port *port = watch->ports; port; port = port->next) {
+        set_muted_groups(port, 0);
     }
-    step(filter, BPF_RET | BPF_K, FRAME_SIZE, 0, 0);
 }
 
-static int set_filter(int fd, uint16_t protocol, const struct ranges *ranges)
+static void count_useless_request(struct port *port, const struct arp_nd *request)
 {
-    struct filter filter;
+    uv_timer_t *timer = &port->watch->unmute_timer;
+    unsigned group = watch_filter_get_group(&request->sender, &request->target);
 
-    make_filter(&filter, protocol, ranges);
-    return socket_filter(fd, filter.steps, filter.n);
-}
-
-static int by_number(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-    return (x > y) - (x < y);
-}
-
-/* Addresses that are no further apart than `gap` become one range. False: there are too many. */
-static bool make_ranges(const uint32_t *numbers, size_t n, uint32_t gap, struct ranges *ret)
-{
-    ret->n = 0;
-    FOR_FIRST(number, numbers, n) {
-        if (ret->n > 0 && *number - ret->of[ret->n - 1].last <= gap) {
-            ret->of[ret->n - 1].last = *number;
-        } else if (ret->n == RANGES_MAX) {
-            return false;
-        } else {
-            ret->of[ret->n++] = (struct range){.first = *number, .last = *number};
-        }
+    if (uv_now(timer->loop) >= port->window_start_ms + STORM_WINDOW_MS) {
+        port->window_start_ms = uv_now(timer->loop);
+        memset(port->n_useless, 0, sizeof port->n_useless);
     }
-    return true;
+    if (++port->n_useless[group] < STORM_REQUESTS) {
+        return;
+    }
+    set_muted_groups(port, port->muted_groups | UINT32_C(1) << group);
+    if (!uv_is_active((uv_handle_t *)timer)) {
+        uv_timer_start(timer, on_unmute, MUTE_MS, 0);
+    }
 }
 
 /* ---- frames ---- */
@@ -186,11 +123,11 @@ static bool is_vrrp_frame(uint16_t ethertype, const uint8_t *frame, size_t size)
     if (ethertype == ETH_P_ARP) {
         return false;
     }
-    if (size <= IPV4_PROTOCOL) { /* This is the greater of the two offsets. */
+    if (size <= WATCH_IPV4_PROTOCOL_OFFSET) { /* This is the greater of the two offsets. */
         return false;
     }
-    size_t protocol_offset = ethertype == ETH_P_IP ? IPV4_PROTOCOL : IPV6_PROTOCOL;
-    return frame[protocol_offset] == VRRP;
+    size_t protocol_offset = ethertype == ETH_P_IP ? WATCH_IPV4_PROTOCOL_OFFSET : WATCH_IPV6_PROTOCOL_OFFSET;
+    return frame[protocol_offset] == WATCH_PROTOCOL_VRRP;
 }
 
 static void take_frame(struct port *port, const char *dev, const uint8_t *frame, size_t size)
@@ -220,9 +157,8 @@ static void take_frame(struct port *port, const char *dev, const uint8_t *frame,
     }
     bool is_request = message.kind == ARP_ND_ARP_REQUEST || message.kind == ARP_ND_SOLICITATION;
     bool seeks = claims && is_request && !addr_equal(&message.target, &message.sender);
-    port->n_requests += seeks;
-    if (seeks && !uv_is_closing((uv_handle_t *)&port->poll)) {
-        watch->ops.sought(watch->ud, &message.target, &message.sender, message.mac, dev);
+    if (seeks && !uv_is_closing((uv_handle_t *)&port->poll) && !watch->ops.sought(watch->ud, &message.target, &message.sender, message.mac, dev)) {
+        count_useless_request(port, &message);
     }
 }
 
@@ -245,38 +181,6 @@ static void on_closed(uv_handle_t *handle)
 
     port->closing = (struct job){.work = close_socket, .data = port, .done = forget, .ud = port};
     worker_queue(port->watch->worker, &port->closing);
-}
-
-static void on_readable(uv_poll_t *poll, int status, int events);
-
-static void on_resume(uv_timer_t *timer)
-{
-    const struct watch *watch = timer->data;
-
-    for (struct port *port = watch->ports; port; port = port->next) {
-        if (!uv_is_active((uv_handle_t *)&port->poll) && handles_start_lasting_poll(&port->poll, on_readable) < 0) {
-            abort(); /* Starting fails only if another handle polls the same descriptor. */
-        }
-    }
-}
-
-/* Call this function when the port has no more frames. */
-static void pause_if_flooded(struct port *port)
-{
-    struct watch *watch = port->watch;
-    uint64_t now_ms = uv_now(watch->handles.loop);
-
-    if (now_ms >= port->window_start_ms + FLOOD_WINDOW_MS) {
-        port->window_start_ms = now_ms;
-        port->n_requests = port->n_requests >= 2 * FLOOD_REQUESTS ? FLOOD_REQUESTS : 0;
-    }
-    if (port->n_requests <= FLOOD_REQUESTS) {
-        return;
-    }
-    uv_poll_stop(&port->poll.handle);
-    if (!uv_is_active((uv_handle_t *)&watch->resume_timer)) {
-        uv_timer_start(&watch->resume_timer, on_resume, FLOOD_PAUSE_MS, 0);
-    }
 }
 
 /* An interface may be watched under several names, and a callback may replace the list. */
@@ -302,7 +206,6 @@ static void on_readable(uv_poll_t *poll, int status, int events)
         if (size >= 0) {
             take_frame_for_each_name(port, port->ifindex != ANY_IFINDEX ? port->ifindex : from.sll_ifindex, frame, (size_t)size);
         } else if (errno == EAGAIN) {
-            pause_if_flooded(port);
             break;
         } /* else ENETDOWN, once: the interface went down or away */
     }
@@ -317,7 +220,7 @@ static int open_port(struct watch *watch, int ifindex, uint16_t protocol)
     if (fd < 0) {
         return fd;
     }
-    int err = set_filter(fd, protocol, &watch->ranges);
+    int err = watch_filter_attach(&watch->filter, fd, protocol, 0);
     if (err < 0) {
         return err;
     }
@@ -399,8 +302,8 @@ int watch_init(struct watch **ret, uv_loop_t *loop, struct worker *worker, const
     if (!watch) {
         return -ENOMEM;
     }
-    handles_add_timer(watch, &watch->resume_timer);
-    watch->ranges.all = true;
+    handles_add_timer(watch, &watch->unmute_timer);
+    watch->filter = watch_filter_match_all();
     watch->ops = *ops;
     watch->ud = ud;
     watch->worker = worker;
@@ -454,39 +357,20 @@ bool watch_set_routers(struct watch *watch, bool on)
     return differs;
 }
 
-int watch_set_addresses(struct watch *watch, const struct addr *addrs, size_t n)
+int watch_set_addresses(struct watch *watch, const struct addr *addrs, size_t n, const struct addr *gateway)
 {
-    AUTO_FREE uint32_t *numbers = HEAP_NEW(uint32_t, n);
-    struct ranges ranges = {0};
-    size_t n4 = 0;
-    int first = 0;
+    struct watch_filter filter;
+    int first_err = watch_filter_match(addrs, n, gateway, &filter);
 
-    if (!numbers) {
-        return -ENOMEM;
+    if (first_err < 0 || memcmp(&filter, &watch->filter, sizeof filter) == 0) {
+        return first_err;
     }
-    FOR_FIRST(addr, addrs, n) {
-        if (addr->family == 4) {
-            numbers[n4++] = (uint32_t)big_endian_get(addr->bytes, 4);
-        }
-    }
-    qsort(numbers, n4, sizeof *numbers, by_number);
-    for (uint32_t gap = 1; !make_ranges(numbers, n4, gap, &ranges);) {
-        gap *= 2;
-    }
-    if (memcmp(&ranges, &watch->ranges, sizeof ranges) == 0) {
-        return 0;
-    }
-    watch->ranges = ranges;
+    watch->filter = filter;
     for (const struct port *port = watch->ports; port; port = port->next) {
-        int err = set_filter(port->fd, port->protocol, &ranges);
-        if (err && socket_set(port->fd, SOL_SOCKET, SO_DETACH_FILTER, 0) == 0) { /* too many VIPs are better than too few */
-            err = set_filter(port->fd, port->protocol, &ranges);
-        }
-        if (first == 0) {
-            first = err;
-        }
+        int err = watch_filter_attach(&filter, port->fd, port->protocol, port->muted_groups);
+        first_err = first_err != 0 ? first_err : err;
     }
-    return first;
+    return first_err;
 }
 
 uint64_t watch_frames(const struct watch *watch)

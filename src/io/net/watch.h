@@ -18,8 +18,9 @@ struct watch_ops
      * solicitation sent from it. message->mac, which the claim binds, is none of this host's interfaces. Called for every such frame, VIP or not; may call watch_
      * functions. probes: it claims nothing yet, but is about to, and asks whether somebody has it (ARP from 0.0.0.0, DAD). */
     void (*foreign)(void *ud, const struct addr *addr, const struct arp_nd *message, const char *dev, bool probes);
-    /* A host that has the address `user` looks for addr, VIP or not, to send something there. mac: where it is. */
-    void (*sought)(void *ud, const struct addr *addr, const struct addr *user, const uint8_t mac[6], const char *dev);
+    /* A host that has the address `user` looks for addr, VIP or not, to send something there. mac: where it is.
+     * The callback returns whether the request was of use. The kernel drops a storm of useless ones. It must not call watch_ functions. */
+    bool (*sought)(void *ud, const struct addr *addr, const struct addr *user, const uint8_t mac[6], const char *dev);
     /* A router of VRRP or CARP says by multicast that it is there, from that hardware address: a virtual one, unless it does without. */
     void (*router)(void *ud, const uint8_t mac[6]);
     /* Whether that is the hardware address of an interface of this host. Asked before foreign() is called. */
@@ -44,9 +45,9 @@ void watch_close(struct watch *watch);
 /* Whether routers are listened for, from the next watch_set_links() on: then each IPv4 packet passes one more filter. True: it was not so before. */
 bool watch_set_routers(struct watch *watch, bool on);
 
-/* From now on, of ARP only what is about one of these addresses (others are skipped) reaches the loop, and answers to this host; before, all of it.
- * Of many scattered addresses, some in between may pass, too. 0 or -errno: more than that passes on some interface. */
-[[nodiscard]] int watch_set_addresses(struct watch *watch, const struct addr *addrs, size_t n);
+/* From now on, only ARP and neighbour solicitations that are about one of these addresses reach the loop, besides answers to this host and solicitations
+ * for `gateway`. Of many scattered addresses, some in between may pass, too. 0 or -errno: more than that passes on some interface. */
+[[nodiscard]] int watch_set_addresses(struct watch *watch, const struct addr *addrs, size_t n, const struct addr *gateway);
 
 /* How many have passed the kernel's filter. */
 uint64_t watch_frames(const struct watch *watch);

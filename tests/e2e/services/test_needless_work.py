@@ -1,7 +1,5 @@
-"""Tests that equal checks run once, and that a flood of ARP requests does not wake the daemon for each of them."""
+"""Tests that equal checks run once."""
 
-import pathlib
-import re
 import socket
 import time
 
@@ -13,10 +11,6 @@ from waits import eventually
 VIP = "10.77.1.1"
 N_SERVICES = 12
 EVERY_S = 0.2
-
-
-def count_wake_ups(node):
-    return int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", pathlib.Path(f"/proc/{node.pid}/status").read_text(), re.MULTILINE)[1])
 
 
 def test_equal_checks_of_a_backend_run_once_and_reach_every_service():
@@ -44,21 +38,3 @@ def test_equal_checks_of_a_backend_run_once_and_reach_every_service():
             DaemonStage(cluster).play("stall a 1")  # After it, all checks are due in the same turn.
             eventually(count_runs_in_an_interval, lambda n_runs: n_runs < 2, every=0.01)
         eventually(list_states, {"down"})
-
-
-def test_a_flood_of_arp_requests_is_read_in_batches():
-    n_requests = 5000
-    with Cluster(1, CALM) as cluster, kernel.inside(cluster.client, lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW)) as raw:
-        (node,) = cluster.start().wait_formed()
-        cluster.add_vip(f"{VIP}/16")
-        raw.bind(("eth0", 0))
-        mac = raw.getsockname()[4]
-        addresses = mac + socket.inet_aton("10.77.9.9") + bytes(6) + socket.inet_aton(VIP)
-        request = b"\xff" * 6 + mac + bytes.fromhex("0806 0001 0800 06 04 0001") + addresses
-        before, start = count_wake_ups(node), time.monotonic()
-        for _ in range(n_requests):
-            raw.send(request)
-            time.sleep(0.0001)  # This paces the flood.
-        n_wake_ups, seconds = count_wake_ups(node) - before, time.monotonic() - start
-        print(f"{n_requests} requests in {seconds:.1f} s woke the daemon {n_wake_ups} times")
-        assert n_wake_ups < 1500 * seconds

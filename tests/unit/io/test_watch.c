@@ -37,6 +37,7 @@ struct fixture
     uint8_t mac[6];
     char dev[DEV_SIZE];
     bool close_within;
+    bool are_requests_useless;
 };
 
 static struct fixture *fx;
@@ -59,10 +60,11 @@ static void foreign(void *ud, const struct addr *addr, const struct arp_nd *mess
     }
 }
 
-static void sought(void *ud, const struct addr *addr, const struct addr *user, const uint8_t mac[6], const char *dev)
+static bool sought(void *ud, const struct addr *addr, const struct addr *user, const uint8_t mac[6], const char *dev)
 {
     fx->sought = *addr;
     fx->user = *user;
+    return !fx->are_requests_useless;
 }
 
 static void router(void *ud, const uint8_t mac[6])
@@ -233,7 +235,7 @@ static void test_addresses(void **state)
         vips[i].bytes[3] = (uint8_t)(2 * (i % 100));
     }
     for (int n = 1; n <= 600; n += 599) {
-        assert_int_equal(watch_set_addresses(fx->watch, vips, (size_t)n), 0);
+        assert_int_equal(watch_set_addresses(fx->watch, vips, (size_t)n, &(struct addr){}), 0);
         uint64_t before = watch_frames(fx->watch);
         for (int i = 0; i < 50; i++) {
             put(frame, arp_nd_build_question(frame, other_mac, &asks, &of));
@@ -247,6 +249,104 @@ static void test_addresses(void **state)
         assert_true(addr_equal(&fx->sought, &vips[n - 1]) && addr_equal(&fx->addr, &vips[n - 1]));
         assert_int_equal(watch_frames(fx->watch), before + 3);
     }
+}
+
+static void put_request(const char *sender, const char *target, bool is_marked)
+{
+    uint8_t frame[ARP_ND_FRAME_MAX];
+    const struct addr from = sender != nullptr ? address(sender) : (struct addr){};
+    const struct addr to = address(target);
+    size_t size = arp_nd_build_question(frame, other_mac, &from, &to);
+
+    if (is_marked) {
+        arp_nd_mark_probe(frame, false);
+    }
+    put(frame, size);
+}
+
+static bool is_claimed(const void *addr)
+{
+    return addr_equal(&fx->addr, addr);
+}
+
+/* Returns how many of the frames that were sent before have passed the filter. An announcement follows them. */
+static uint64_t count_passed_frames(const char *vip)
+{
+    uint8_t frame[ARP_ND_FRAME_MAX];
+    const struct addr addr = address(vip);
+    uint64_t before = watch_frames(fx->watch);
+
+    fx->addr = (struct addr){};
+    put(frame, addr.family == 4 ? arp_nd_build_arp(frame, other_mac, &addr, false) : arp_nd_build_na(frame, other_mac, &addr, false));
+    assert_true(run_for(&fx->loop, is_claimed, &addr, NETNS_DEADLINE_MS) >= 0);
+    return watch_frames(fx->watch) - before - 1;
+}
+
+/* Returns how many of 40 equal requests pass the filter. */
+static uint64_t count_passed_repeats(const char *sender, const char *vip)
+{
+    for (int i = 0; i < 40; i++) {
+        put_request(sender, vip, false);
+    }
+    return count_passed_frames(vip);
+}
+
+static void fire_timer(uv_handle_t *handle, void *ud)
+{
+    uv_timer_t *timer = (uv_timer_t *)handle;
+
+    if (handle->type == UV_TIMER && uv_is_active(handle)) {
+        assert_true(uv_timer_get_due_in(timer) <= 10000);
+        uv_timer_stop(timer);
+        timer->timer_cb(timer);
+    }
+}
+
+/* The addresses `.9` and `.41` are in one group, and so are `::9` and `::29`. */
+static void test_storm_hides_no_claim_and_no_probe(void **state)
+{
+    static const struct
+    {
+        const char *vip, *vip_in_group, *stormer, *client, *stranger;
+    } SITES[] = {{"10.0.0.50", "10.0.0.41", "10.0.0.9", "10.0.0.10", "10.0.0.77"},
+                 {"2001:db8::50", "2001:db8::29", "2001:db8::9", "2001:db8::a", "2001:db8::77"}};
+
+    FOR_ALL(site, SITES) {
+        const struct addr vips[] = {address(site->vip), address(site->vip_in_group)};
+
+        assert_int_equal(watch_set_addresses(fx->watch, vips, countof(vips), &(struct addr){}), 0);
+        put_request(site->client, site->stranger, false);
+        assert_int_equal(count_passed_frames(site->vip), 0);
+        fx->are_requests_useless = false;
+        assert_int_equal(count_passed_repeats(site->stormer, site->vip), 40);
+        fx->are_requests_useless = true;
+        assert_int_not_equal(count_passed_repeats(site->stormer, site->vip), 0);
+        assert_int_equal(count_passed_repeats(site->stormer, site->vip), 0);
+        put_request(site->client, site->vip, false);
+        put_request(site->vip_in_group, site->vip, false);
+        put_request(site->stormer, site->vip, true);
+        assert_int_equal(count_passed_frames(site->vip), 3);
+        uv_walk(&fx->loop, fire_timer, nullptr);
+        assert_int_not_equal(count_passed_repeats(site->stormer, site->vip), 0);
+    }
+}
+
+static void test_storm_in_all_groups_hides_no_probe_and_no_request_for_the_gateway(void **state)
+{
+    const struct addr vip = address("2001:db8::100"), gateway = address("fe80::1");
+
+    assert_int_equal(watch_set_addresses(fx->watch, &vip, 1, &gateway), 0);
+    fx->are_requests_useless = true;
+    for (int host = 1; host <= 32; host++) {
+        char sender[32];
+
+        snprintf(sender, sizeof sender, "fe80::%x", host);
+        assert_int_not_equal(count_passed_repeats(sender, "2001:db8::100"), 0);
+    }
+    assert_int_equal(count_passed_repeats("fe80::20", "2001:db8::100"), 0);
+    put_request(nullptr, "2001:db8::100", false);
+    put_request("fe80::7", "fe80::1", false);
+    assert_int_equal(count_passed_frames("2001:db8::100"), 2);
 }
 
 /* VRRP's and CARP's speak by multicast, once a second. */
@@ -344,6 +444,8 @@ int main(int argc, char **argv)
         T(test_not_claims),
         T(test_outgoing),
         T(test_addresses),
+        T(test_storm_hides_no_claim_and_no_probe),
+        T(test_storm_in_all_groups_hides_no_probe_and_no_request_for_the_gateway),
         T(test_routers),
         T(test_down_and_up),
         T(test_recreated),
