@@ -114,7 +114,7 @@ static void schedule_for_port(struct port_watch *watch, const struct port_entry 
     if (entry->is_learnt && tracked_port_is_on_trial(tracked) && port_moves_get_origin(vip) != SLOT_NONE) {
         watch->trial_index = watch->trial_index != 0 ? MIN(watch->trial_index, vip->moved) : vip->moved;
         if (tracked->at_node.asked_ms < tracked->tenure.ready_ms) {
-            port_probes_expire(watch->probes); /* With many VIPs, this probe stands for most of them. */
+            remote_probes_expire(watch->probes); /* With many VIPs, this probe stands for most of them. */
         }
         hurry(watch, URGENT_INTERVAL_MS);
     }
@@ -220,7 +220,7 @@ void port_judgement_run(struct port_watch *watch, int self)
     if (judgement.has_new_failure) {
         warn_other_nodes(watch, now_ms);
     }
-    if (port_probes_ask(watch->probes, list)) {
+    if (remote_probes_ask(watch->probes, list)) {
         hurry(watch, BUSY_INTERVAL_MS);
     }
     publish_counts(watch, now_ms);

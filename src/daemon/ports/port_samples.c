@@ -123,7 +123,7 @@ static void update_port(const struct judgement *judgement, struct port_entry *en
     if (watch->survey.fence != nullptr) {
         sample.counts = entry->counts != nullptr ? entry->counts : &NO_CLIENTS;
     }
-    port_probes_fill_sample(watch->probes, entry, &sample);
+    remote_probes_fill_sample(watch->probes, entry, &sample);
     if (tracked->sampled_ms == 0 && entry->learnt != nullptr) {
         adopt_port(judgement, entry, shared, &sample);
     }

@@ -124,16 +124,21 @@ bool port_watch_receive(struct port_watch *watch, uint64_t from, const struct co
     } else if (streq(request->op, "ports.report")) {
         port_updates_receive(watch->context, watch->deps.raft, from, request->args);
     } else if (streq(request->op, "ports.probe")) {
-        probe_service_receive(watch->service, from, request->args);
+        port_prober_receive(watch->prober, from, request->args);
     } else if (streq(request->op, "ports.doubt")) {
-        port_probes_expire(watch->probes);
+        remote_probes_expire(watch->probes);
         hurry(watch, URGENT_INTERVAL_MS);
     } else if (!streq(request->op, "ports.probed")) {
         return false;
-    } else if (port_probes_receive(watch->probes, &watch->list, request->args)) {
+    } else if (remote_probes_receive(watch->probes, &watch->list, request->args)) {
         hurry(watch, URGENT_INTERVAL_MS);
     }
     return true;
+}
+
+static bool is_diverted(const void *keeper, int vip)
+{
+    return keeper_diverts_vip(keeper, vip);
 }
 
 struct port_watch *port_watch_new(const struct context *context, const struct port_watch_deps *deps)
@@ -142,8 +147,8 @@ struct port_watch *port_watch_new(const struct context *context, const struct po
 
     watch->context = context;
     watch->deps = *deps;
-    watch->probes = port_probes_new(context, deps->members);
-    watch->service = probe_service_new(context, deps->members, deps->engine, deps->keeper);
+    watch->probes = remote_probes_new(context, deps->members);
+    watch->prober = port_prober_new(context, deps->members, deps->engine, is_diverted, deps->keeper);
     watch->interval_ms = UINT64_MAX;
     return watch;
 }
@@ -157,7 +162,7 @@ void port_watch_free(struct port_watch *watch)
 {
     port_survey_clear(&watch->survey);
     port_list_clear(&watch->list);
-    probe_service_free(watch->service);
-    port_probes_free(watch->probes);
+    port_prober_free(watch->prober);
+    remote_probes_free(watch->probes);
     free(watch);
 }

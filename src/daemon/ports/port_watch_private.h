@@ -3,10 +3,10 @@
 
 /* What the three files behind port_watch.h share. */
 
-#include "daemon/ports/port_probes.h"
+#include "daemon/ports/remote_probes.h"
 #include "daemon/ports/port_updates.h"
 #include "daemon/ports/port_watch.h"
-#include "daemon/ports/probe_service.h"
+#include "daemon/reach/port_prober.h"
 
 constexpr uint64_t URGENT_INTERVAL_MS = 150;
 constexpr uint64_t BUSY_INTERVAL_MS = 450; /* while clients come, or probes or updates wait */
@@ -17,8 +17,8 @@ struct port_watch
 {
     const struct context *context;
     struct port_watch_deps deps;
-    struct port_probes *probes;
-    struct probe_service *service;
+    struct remote_probes *probes;
+    struct port_prober *prober;
     struct port_list list;
     struct job job;
     struct port_survey survey;

@@ -1,5 +1,5 @@
-#ifndef VIPD_DAEMON_PORTS_PORT_PROBES_H
-#define VIPD_DAEMON_PORTS_PORT_PROBES_H
+#ifndef VIPD_DAEMON_PORTS_REMOTE_PROBES_H
+#define VIPD_DAEMON_PORTS_REMOTE_PROBES_H
 
 /* Asks other nodes to probe this node's ports, at its own addresses and at its VIPs, and keeps the results.
  */
@@ -11,22 +11,23 @@
 /* A node is probed at this many combinations of own address and port. Further ones have no such probe. */
 constexpr size_t NODE_PORTS_MAX = 256;
 
-struct port_probes;
+struct remote_probes;
 
-struct port_probes *port_probes_new(const struct context *context, const struct members *members);
-void port_probes_free(struct port_probes *probes);
+struct remote_probes *remote_probes_new(const struct context *context, const struct members *members);
+void remote_probes_free(struct remote_probes *probes);
 
 /* Adds the results that the entry shares with other VIPs to `sample`. */
-void port_probes_fill_sample(const struct port_probes *probes, const struct port_entry *entry,
-                             struct port_sample *sample);
+void remote_probes_fill_sample(const struct remote_probes *probes, const struct port_entry *entry,
+                               struct port_sample *sample);
 
 /* Asks for the probes that are due, as far as the limits allow. Returns whether any still waits. */
-bool port_probes_ask(struct port_probes *probes, const struct port_list *list);
+bool remote_probes_ask(struct remote_probes *probes, const struct port_list *list);
 
 /* Makes the probes of this node's own addresses due, unless they are recent. */
-void port_probes_expire(struct port_probes *probes);
+void remote_probes_expire(struct remote_probes *probes);
 
 /* Stores the arguments of a "ports.probed". Returns whether the result can change a verdict. */
-bool port_probes_receive(struct port_probes *probes, const struct port_list *list, const struct value *args);
+bool remote_probes_receive(struct remote_probes *probes, const struct port_list *list,
+                           const struct value *args);
 
 #endif

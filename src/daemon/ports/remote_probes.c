@@ -1,6 +1,6 @@
-/* Asks other nodes for probes. See port_probes.h. */
+/* Asks other nodes for probes. See remote_probes.h. */
 
-#include "daemon/ports/port_probes.h"
+#include "daemon/ports/remote_probes.h"
 
 #include "daemon/cluster/forward.h"
 #include "ownership/holder/stopped_servers.h"
@@ -34,7 +34,7 @@ struct node_port
 {
     struct endpoint at;
     bool is_udp;
-    const struct port_entry *user; /* any entry with this port; valid only in port_probes_ask() */
+    const struct port_entry *user; /* any entry with this port; valid only in remote_probes_ask() */
     bool is_expected;              /* The probe has been answered on some holder. */
     bool is_expired;
     enum probe_need need;
@@ -43,7 +43,7 @@ struct node_port
     struct probe_record at_vip; /* the last result at a VIP where the probe has been answered before */
 };
 
-struct port_probes
+struct remote_probes
 {
     const struct context *context;
     const struct members *members;
@@ -53,9 +53,9 @@ struct port_probes
     struct node_port node_ports[NODE_PORTS_MAX];
 };
 
-struct port_probes *port_probes_new(const struct context *context, const struct members *members)
+struct remote_probes *remote_probes_new(const struct context *context, const struct members *members)
 {
-    struct port_probes *probes = daemon_alloc(sizeof *probes);
+    struct remote_probes *probes = daemon_alloc(sizeof *probes);
 
     probes->context = context;
     probes->members = members;
@@ -64,13 +64,13 @@ struct port_probes *port_probes_new(const struct context *context, const struct 
     return probes;
 }
 
-void port_probes_free(struct port_probes *probes)
+void remote_probes_free(struct remote_probes *probes)
 {
     free(probes);
 }
 
 /* Returns the index of the port, or the number of ports. */
-static size_t find_node_port(const struct port_probes *probes, const struct addr *addr, uint16_t number,
+static size_t find_node_port(const struct remote_probes *probes, const struct addr *addr, uint16_t number,
                              bool is_udp)
 {
     FOR_FIRST(port, probes->node_ports, probes->n_node_ports) {
@@ -81,13 +81,13 @@ static size_t find_node_port(const struct port_probes *probes, const struct addr
     return probes->n_node_ports;
 }
 
-static size_t find_port_of_entry(const struct port_probes *probes, const struct port_entry *entry)
+static size_t find_port_of_entry(const struct remote_probes *probes, const struct port_entry *entry)
 {
     return find_node_port(probes, &entry->node_address, entry->at.port, entry->is_udp);
 }
 
-void port_probes_fill_sample(const struct port_probes *probes, const struct port_entry *entry,
-                             struct port_sample *sample)
+void remote_probes_fill_sample(const struct remote_probes *probes, const struct port_entry *entry,
+                               struct port_sample *sample)
 {
     size_t index = find_port_of_entry(probes, entry);
 
@@ -118,7 +118,7 @@ static uint64_t find_probers(const struct context *context, const struct port_en
 
 /* The node that was asked last is asked again only if it got an answer, so that the fault of one node does
  * not make a port fail. Returns whether a node was asked. */
-static bool ask_node(const struct port_probes *probes, uint64_t probers, struct port_probe_message message,
+static bool ask_node(const struct remote_probes *probes, uint64_t probers, struct port_probe_message message,
                      struct probe_request_state *request)
 {
     if (probers == 0) {
@@ -148,7 +148,7 @@ static bool is_due(const struct probe_request_state *request, uint64_t interval_
     return request->asked_ms == 0 || now_ms >= request->asked_ms + wait_ms;
 }
 
-static void note_need_of_entry(struct port_probes *probes, const struct port_entry *entry)
+static void note_need_of_entry(struct remote_probes *probes, const struct port_entry *entry)
 {
     size_t index = find_port_of_entry(probes, entry);
 
@@ -166,7 +166,7 @@ static void note_need_of_entry(struct port_probes *probes, const struct port_ent
     port->need = MAX(port->need, tracked_port_need_node_probe(&entry->tracked));
 }
 
-static void list_node_ports(struct port_probes *probes, const struct port_list *list)
+static void list_node_ports(struct remote_probes *probes, const struct port_list *list)
 {
     FOR_FIRST(port, probes->node_ports, probes->n_node_ports) {
         port->user = nullptr;
@@ -187,7 +187,7 @@ static void list_node_ports(struct port_probes *probes, const struct port_list *
 }
 
 /* Returns whether further probes may be due. */
-static bool ask_for_node_ports(struct port_probes *probes, uint64_t now_ms)
+static bool ask_for_node_ports(struct remote_probes *probes, uint64_t now_ms)
 {
     unsigned n_asked = 0;
 
@@ -216,7 +216,7 @@ static bool ask_for_node_ports(struct port_probes *probes, uint64_t now_ms)
     return n_asked == BURST_N;
 }
 
-static bool ask_for_vip(const struct port_probes *probes, struct port_entry *entry, uint64_t probers)
+static bool ask_for_vip(const struct remote_probes *probes, struct port_entry *entry, uint64_t probers)
 {
     int previous = (int)probes->context->table->vips[entry->slot].prev;
 
@@ -230,7 +230,7 @@ static bool ask_for_vip(const struct port_probes *probes, struct port_entry *ent
 }
 
 /* Returns whether any VIP needs a probe of that lane, and can get it. */
-static bool ask_for_vips(struct port_probes *probes, struct vip_lane *lane, const struct port_list *list,
+static bool ask_for_vips(struct remote_probes *probes, struct vip_lane *lane, const struct port_list *list,
                          uint64_t now_ms)
 {
     bool is_needed = false;
@@ -256,7 +256,7 @@ static bool ask_for_vips(struct port_probes *probes, struct vip_lane *lane, cons
     return is_needed || lane->free_ms >= now_ms + BURST_N * lane->spacing_ms;
 }
 
-bool port_probes_ask(struct port_probes *probes, const struct port_list *list)
+bool remote_probes_ask(struct remote_probes *probes, const struct port_list *list)
 {
     uint64_t now_ms = daemon_now_ms();
 
@@ -267,7 +267,7 @@ bool port_probes_ask(struct port_probes *probes, const struct port_list *list)
     return has_node_probes || has_urgent_probes || has_routine_probes;
 }
 
-void port_probes_expire(struct port_probes *probes)
+void remote_probes_expire(struct remote_probes *probes)
 {
     FOR_FIRST(port, probes->node_ports, probes->n_node_ports) {
         port->is_expired = true;
@@ -296,7 +296,8 @@ static bool store_result(const struct port_probe_message *message, struct probe_
     return is_news;
 }
 
-bool port_probes_receive(struct port_probes *probes, const struct port_list *list, const struct value *args)
+bool remote_probes_receive(struct remote_probes *probes, const struct port_list *list,
+                           const struct value *args)
 {
     struct port_probe_message message;
 

@@ -1,6 +1,6 @@
-/* Probes the ports of other nodes. See probe_service.h. */
+/* Probes the ports of other nodes. See port_prober.h. */
 
-#include "daemon/ports/probe_service.h"
+#include "daemon/reach/port_prober.h"
 
 #include "daemon/cluster/forward.h"
 #include "wire/port_messages.h"
@@ -15,49 +15,50 @@ struct request
     struct port_probe_message message;
 };
 
-struct probe_service
+struct port_prober
 {
     const struct context *context;
     const struct members *members;
     struct probe_engine *engine;
-    const struct keeper *keeper;
+    is_diverted_fn *is_diverted;
+    const void *ud;
     struct request requests[REQUESTS_MAX];
 };
 
-struct probe_service *probe_service_new(const struct context *context, const struct members *members,
-                                        struct probe_engine *engine, const struct keeper *keeper)
+struct port_prober *port_prober_new(const struct context *context, const struct members *members,
+                                    struct probe_engine *engine, is_diverted_fn *is_diverted, const void *ud)
 {
-    struct probe_service *service = daemon_alloc(sizeof *service);
+    struct port_prober *prober = daemon_alloc(sizeof *prober);
 
-    service->context = context;
-    service->members = members;
-    service->engine = engine;
-    service->keeper = keeper;
-    return service;
+    prober->context = context;
+    prober->members = members;
+    prober->engine = engine;
+    prober->is_diverted = is_diverted;
+    prober->ud = ud;
+    return prober;
 }
 
-void probe_service_free(struct probe_service *service)
+void port_prober_free(struct port_prober *prober)
 {
-    free(service);
+    free(prober);
 }
 
-static void send_result(const struct probe_service *service, struct request *request,
-                        enum probe_result result)
+static void send_result(const struct port_prober *prober, struct request *request, enum probe_result result)
 {
     AUTO_ARENA(arena, MESSAGE_ARENA_BYTES);
 
     request->message.result = (uint8_t)result;
     /* The node asks again if it gets no result. */
-    (void)forward_notify_node(service->members, request->from, "ports.probed",
+    (void)forward_notify_node(prober->members, request->from, "ports.probed",
                               port_probe_message_encode(&request->message, &arena), &arena);
     request->from = 0;
 }
 
 static void on_result(const struct probe_request *probe, enum probe_result result)
 {
-    struct probe_service *service = probe->ud;
+    struct port_prober *prober = probe->ud;
 
-    send_result(service, &service->requests[probe->tag], result);
+    send_result(prober, &prober->requests[probe->tag], result);
 }
 
 static bool is_own_address(const struct node *node, const struct addr *addr)
@@ -74,9 +75,9 @@ static bool is_own_address(const struct node *node, const struct addr *addr)
 
 /* A node is probed only at its own addresses and VIPs. The probe must not reach the server of
  * this node. */
-static bool can_probe(const struct probe_service *service, uint64_t from, const struct addr *addr)
+static bool can_probe(const struct port_prober *prober, uint64_t from, const struct addr *addr)
 {
-    const struct table *table = service->context->table;
+    const struct table *table = prober->context->table;
     int node = table_node_by_id(table, from);
     int slot = table_vip_by_addr(table, addr);
 
@@ -87,13 +88,13 @@ static bool can_probe(const struct probe_service *service, uint64_t from, const 
         return is_own_address(&table->nodes[node], addr);
     }
     const struct vip *vip = &table->vips[slot];
-    return vip->owner == node && !context_host_has_vip(service->context, vip) &&
-           !keeper_diverts_vip(service->keeper, slot);
+    return vip->owner == node && !context_host_has_vip(prober->context, vip) &&
+           !prober->is_diverted(prober->ud, slot);
 }
 
-static struct request *find_free_request(struct probe_service *service)
+static struct request *find_free_request(struct port_prober *prober)
 {
-    FOR_ALL(request, service->requests) {
+    FOR_ALL(request, prober->requests) {
         if (request->from == 0) {
             return request;
         }
@@ -101,16 +102,16 @@ static struct request *find_free_request(struct probe_service *service)
     return nullptr;
 }
 
-void probe_service_receive(struct probe_service *service, uint64_t from, const struct value *args)
+void port_prober_receive(struct port_prober *prober, uint64_t from, const struct value *args)
 {
-    struct request *request = find_free_request(service);
+    struct request *request = find_free_request(prober);
 
     if (request == nullptr || !port_probe_message_parse(args, &request->message)) {
         return;
     }
     request->from = from;
-    if (!can_probe(service, from, &request->message.at.addr)) {
-        send_result(service, request, PROBE_NOT_SENT);
+    if (!can_probe(prober, from, &request->message.at.addr)) {
+        send_result(prober, request, PROBE_NOT_SENT);
         return;
     }
     const struct probe_request probe = {.kind = request->message.is_udp ? PROBE_DNS : PROBE_SYN,
@@ -118,9 +119,9 @@ void probe_service_receive(struct probe_service *service, uint64_t from, const s
                                         .to = request->message.at,
                                         .timeout_ms = PROBE_TIMEOUT_MS,
                                         .on_result = on_result,
-                                        .ud = service,
-                                        .tag = (uint64_t)(request - service->requests)};
-    if (!probe_engine_send(service->engine, &probe)) {
+                                        .ud = prober,
+                                        .tag = (uint64_t)(request - prober->requests)};
+    if (!probe_engine_send(prober->engine, &probe)) {
         request->from = 0;
     }
 }
