@@ -5,6 +5,7 @@ import contextlib
 import dataclasses
 import json
 import random
+import threading
 import time
 import traceback
 
@@ -18,6 +19,7 @@ HEALTHY_IN_OUTAGE_MAX_S = 15
 STANDBY_NAMED_MAX_S = 30
 LEARNING_MAX_S = 40
 SETTLING_S = 5  # A step lasts at least this long, and otherwise until all clients are served or STEP_MAX_S is over.
+SERVER_RESTART_S = 1
 STEP_MAX_S = HEALTHY_IN_OUTAGE_MAX_S + 5
 POLL_S = 0.7
 WATCHED_VIPS_MAX = 3  # Only these VIPs keep their clients once their ports are learnt.
@@ -98,11 +100,14 @@ class PortSite:
 
     # -- The hosts --
 
+    def _start_server(self, node, port):
+        self.servers[node, port] = EchoServer(node.netns, self.listen_addresses, port)
+
     def _start_servers(self):
         for node in self.cluster:
             for port in self.ports:
                 if (node, port) not in self.servers:
-                    self.servers[node, port] = EchoServer(node.netns, self.listen_addresses, port)
+                    self._start_server(node, port)
 
     def _stop_servers(self):
         for server in self.servers.values():
@@ -204,10 +209,13 @@ class PortSite:
     def restart_server(self):
         """The holder's server is away for a second, which the status must not report."""
         key = (self._find("holder"), FIRST_PORT)
-        if key in self.servers:
-            self.servers.pop(key).close()
-            time.sleep(1)
-            self.servers[key] = EchoServer(key[0].netns, self.listen_addresses, FIRST_PORT)
+        if key not in self.servers:
+            return
+        self.servers.pop(key).close()
+        restart = threading.Timer(SERVER_RESTART_S, self._start_server, key)  # A slow `status` must not prolong the gap.
+        restart.start()
+        self.stack.callback(restart.join)
+        self._watch(STEP_MAX_S, until=lambda _: key in self.servers)
 
     def restart_vipd(self, whose):
         self.stage.restart(self._find(whose).name)
