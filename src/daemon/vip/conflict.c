@@ -35,14 +35,6 @@
 
 #define PEER_ADDRESSES_MAX (4 * LINK_PREFIXES_MAX)
 
-/* The addresses that the other node of a pair has on its links to the gateway, if that is or may become the arbiter. */
-struct peer_addresses
-{
-    struct addr gateway;
-    unsigned n;
-    struct addr list[PEER_ADDRESSES_MAX];
-};
-
 struct conflict_detector
 {
     const struct context *context;
@@ -69,10 +61,8 @@ struct conflict_detector
         uint64_t waiting[VIPS_MAX / 64]; /* VIPs for which it has answered meanwhile */
     } judged;
     uint64_t repeats[VIPS_MAX / 64]; /* the held VIPs whose next periodic probe is sent like a probe's second frame */
-    bool has_filter; /* The last call of watch_set_addresses() succeeded. */
-    uint64_t addresses_version; /* of the addresses that were passed to that call */
-    struct peer_addresses peer; /* as passed to that call */
-    struct addr watched[VIPS_MAX + PEER_ADDRESSES_MAX]; /* the argument of one such call */
+    uint64_t filter_version; /* a hash of what the socket filter was last built from, or 0 */
+    struct addr watched[VIPS_MAX + PEER_ADDRESSES_MAX]; /* the argument of watch_set_addresses() */
 };
 
 static void tell_probe(struct conflict_detector *detector, uint16_t vip, uint64_t moved, bool failed)
@@ -452,39 +442,44 @@ static bool is_own(void *ud, const uint8_t mac[6])
     return netlink_has_mac(context->netlink, mac);
 }
 
-static void list_peer_addresses(const struct context *context, struct peer_addresses *ret)
-{
-    const struct addr gateway = context->table->pair.gateway;
-
-    ret->gateway = gateway;
-    ret->n = 0;
-    if (gateway.family == 0) {
-        return;
-    }
-    FOR_OTHERS(slot, node, context) {
-        FOR_FIRST(link, node->links, node->n_links) {
-            if (!link_has_gateway(link, &gateway)) {
-                continue;
-            }
-            for (int i = 0; i < link->n_prefixes && ret->n < PEER_ADDRESSES_MAX; i++) {
-                ret->list[ret->n++] = link->prefixes[i].addr;
-            }
-        }
-    }
-}
-
-static void set_address_filter(struct conflict_detector *detector)
+/* Lists the addresses that the other node of a pair has on its links to the gateway, if that is or may become the arbiter. Returns their number. */
+static size_t list_peer_addresses(const struct context *context, struct addr ret[PEER_ADDRESSES_MAX])
 {
     size_t n = 0;
 
-    FOR_USED_VIPS(slot, vip, detector->context->table) {
+    if (context->table->pair.gateway.family == 0) {
+        return 0;
+    }
+    FOR_OTHERS(slot, node, context) {
+        FOR_FIRST(link, node->links, node->n_links) {
+            if (!link_has_gateway(link, &context->table->pair.gateway)) {
+                continue;
+            }
+            for (int i = 0; i < link->n_prefixes && n < PEER_ADDRESSES_MAX; i++) {
+                ret[n++] = link->prefixes[i].addr;
+            }
+        }
+    }
+    return n;
+}
+
+/* Most changes of the table only move VIPs, and building the filter sorts all addresses. */
+static void update_address_filter(struct conflict_detector *detector, uint64_t addresses_version)
+{
+    const struct table *table = detector->context->table;
+    size_t n = list_peer_addresses(detector->context, detector->watched);
+    uint64_t version = fnv64_update(FNV64_OFFSET_BASIS, &addresses_version, sizeof addresses_version);
+
+    version = fnv64_update(version, &table->pair.gateway, sizeof table->pair.gateway);
+    version = fnv64_update(version, detector->watched, n * sizeof detector->watched[0]);
+    if (version == detector->filter_version) {
+        return;
+    }
+    FOR_USED_VIPS(slot, vip, table) {
         detector->watched[n++] = vip->address.addr;
     }
-    FOR_FIRST(addr, detector->peer.list, detector->peer.n) {
-        detector->watched[n++] = *addr;
-    }
-    int err = watch_set_addresses(detector->watch, detector->watched, n, &detector->peer.gateway);
-    detector->has_filter = log_error(LOG_NETLINK, "setting the ARP filter that detects address conflicts", err) == 0;
+    int err = watch_set_addresses(detector->watch, detector->watched, n, &table->pair.gateway);
+    detector->filter_version = log_error(LOG_NETLINK, "setting the ARP filter that detects address conflicts", err) == 0 ? version : 0;
     pages_give_back(detector->watched, n * sizeof detector->watched[0]);
 }
 
@@ -496,16 +491,7 @@ bool conflict_table_changed(struct conflict_detector *detector, uint64_t address
     if (!detector->watch) {
         return false;
     }
-    struct peer_addresses peer = {0};
-    list_peer_addresses(detector->context, &peer);
-    bool has_peer_changed = peer.n != detector->peer.n || !addr_equal(&peer.gateway, &detector->peer.gateway) || memcmp(peer.list, detector->peer.list, sizeof peer.list) != 0;
-
-    /* Most changes of the table only move VIPs, and building the filter sorts all addresses. */
-    if (!detector->has_filter || addresses_version != detector->addresses_version || has_peer_changed) {
-        detector->peer = peer;
-        set_address_filter(detector);
-        detector->addresses_version = addresses_version;
-    }
+    update_address_filter(detector, addresses_version);
     FOR_USED_VIPS(slot, vip, detector->context->table) {
         has_macs |= vip->settings.vmac != 0;
     }
