@@ -80,6 +80,9 @@ bool backend_health_add_result(struct backend_health *health, const struct check
         has_changed = damping_add_role_answer(damping, check_get_role_answer(result->outcome), fall, rise,
                                               result->now_ms);
     } else {
+        if (result->is_last_resort) {
+            damping->n_fails = 0; /* A hold-down has no better backend to send the clients to. */
+        }
         has_changed =
             damping_result(damping, result->outcome == CHECK_PASSED, check->fall, rise, result->now_ms);
     }

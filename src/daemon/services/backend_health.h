@@ -28,6 +28,7 @@ struct backend_result
     enum check_outcome outcome;
     const char *detail;
     int64_t now_ms;
+    bool is_last_resort; /* All backends of its address family count as failed. */
 
     /*
      * This is true for a UDP port check, which passes if the host does not refuse the datagram with an ICMP

@@ -215,6 +215,12 @@ static void record_check_result(struct checked_backend *backend, enum check_outc
     if (result.passes_by_silence) {
         result.n_other_refused_ports = count_other_refused_ports(backend);
     }
+    if (health->damping.verdict == DAMPING_FAILS) {
+        const struct service_health pool = backends_get_service_health(backend->backends, backend->service);
+
+        result.is_last_resort =
+            service_all_backends_failed(get_service(backend), &pool, backend->status.at.addr.family);
+    }
     if (!backend_health_add_result(health, &get_service(backend)->check, &result)) {
         return;
     }

@@ -7,7 +7,7 @@ import pytest
 
 from cluster import CALM, Cluster
 from outage_oracle import judge_outages
-from outage_stories import CHECK_INTERVAL_S, OutageStage
+from outage_stories import CHECK_INTERVAL_S, FIRST_PORT, OutageStage
 from waits import eventually
 
 pytestmark = [pytest.mark.release, pytest.mark.weight(2), pytest.mark.limit(300)]
@@ -40,6 +40,17 @@ def test_each_vip_lists_the_outages_of_its_client(story, counts):
         assert [len(stage.list_outages(vip)) for vip in VIPS] == counts
         for vip in VIPS:  # No failing check excuses a length here.
             assert judge_outages(vip, stage.list_outages(vip), stage.gaps[vip], [], CHECK_INTERVAL_S) == []
+
+
+def test_the_hold_down_of_a_lone_backend_is_no_outage():
+    with Cluster(3, CALM) as cluster, OutageStage(cluster.start().wait_formed(), {"one": ["--nodes", "c"]}).serve_clients() as stage:
+        stage.play(f"vipctl service add shop --allow all --vip one --port {FIRST_PORT} --to {cluster['b'].ip4} --force; wait 4")
+        start = time.time()
+        stage.play("; ".join(["stop_server b one; wait 6; start_server b one; wait 6"] * 4))
+        stage.judge()
+        stage.print_timeline(start)
+        assert len(stage.list_outages("one")) == 4
+        assert judge_outages("one", stage.list_outages("one"), stage.gaps["one"], [], CHECK_INTERVAL_S) == []
 
 
 def test_the_gap_of_a_failover_outlasts_a_restart_of_all_nodes():

@@ -119,12 +119,40 @@ static void test_check_that_is_not_run_keeps_the_verdict(void **state)
     assert_int_equal(health.counters.failures, 0);
 }
 
+/* Returns the verdict after the third quick failure and recovery. */
+static enum damping_verdict flap(const struct check_spec *check, bool is_last_resort)
+{
+    struct backend_health health = {.damping.verdict = DAMPING_PASSES};
+    struct backend_result result = {.detail = ""};
+
+    for (int round = 0; round <= DAMPING_FREE; round++) {
+        for (int run = 0; run < check->fall + check->rise; run++) {
+            result.outcome = run < check->fall ? CHECK_FAILED : CHECK_PASSED;
+            result.now_ms += INTERVAL_MS;
+            result.is_last_resort = is_last_resort && health.damping.verdict == DAMPING_FAILS;
+            (void)backend_health_add_result(&health, check, &result);
+        }
+    }
+    return health.damping.verdict;
+}
+
+static void test_last_resort_has_no_hold_down_unless_it_has_a_role(void **state)
+{
+    struct check_spec role = CHECK;
+
+    role.role = true;
+    assert_int_equal(flap(&CHECK, false), DAMPING_FAILS);
+    assert_int_equal(flap(&CHECK, true), DAMPING_PASSES);
+    assert_int_equal(flap(&role, true), DAMPING_FAILS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_dead_udp_ports_of_one_host_stay_failed),
         cmocka_unit_test(test_dead_udp_ports_stay_failed_for_a_week),
         cmocka_unit_test(test_check_that_is_not_run_keeps_the_verdict),
+        cmocka_unit_test(test_last_resort_has_no_hold_down_unless_it_has_a_role),
         cmocka_unit_test(test_new_backend_is_up_after_one_passed_check),
     };
 
