@@ -1,4 +1,4 @@
-# Use this file as /etc/prometheus/alertmanager.yml, or copy its route into your own file.
+# Use this file as /etc/prometheus/alertmanager.yml, or copy its route and its inhibit rules into your own file.
 route:
   receiver: tickets
   group_by: [cluster, alertname]
@@ -13,7 +13,11 @@ route:
 # These alerts add nothing to a page that has been sent.
 inhibit_rules:
   - source_matchers: [alertname = VipOutage]
-    target_matchers: ['alertname =~ "VipUnheld|VipNotServing|VipUnreached|VipUnitFails|VipdServiceDown|VipdServiceRefuses"']
+    target_matchers:
+      - alertname =~ "VipUnheld|VipNotServing|VipUnreached|VipUnitFails|VipdServiceDown|VipdServiceRefuses|VipdRoleMissing|VipdBgpNoSession"
+    equal: [cluster]
+  - source_matchers: [alertname = VipOutage]
+    target_matchers: [alertname = VipdProblem, cause = address-conflict, severity = page]
     equal: [cluster]
   - source_matchers: [alertname = VipdNoMajority]
     target_matchers: [alertname = VipdNoLeader]

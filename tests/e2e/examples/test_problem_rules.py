@@ -64,3 +64,11 @@ def test_each_notified_cause_fires_one_rule(tmp_path):
     test = {"interval": "1m", "input_series": series, "promql_expr_test": checks}
     (tmp_path / "causes.yml").write_text(json.dumps({"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": [test]}))
     run("promtool", "test", "rules", tmp_path / "causes.yml")
+
+
+def test_the_page_for_an_outage_silences_every_rule_for_its_cause():
+    """The other pages are for faults that an outage does not imply, or that no leader can report."""
+    independent = {"VipHeldTwice", "VipdRoleSplit", "VipdNoMajority", "VipdNoLeader", "VipdClusterSilent", "VipDownWithoutQuorum"}
+    pages = {rule.split()[0] for rule in RULES.read_text().split("- alert: ")[1:] if "{severity: page}" in rule}
+    inhibited = re.search(r'alertname =~ "(.*)"', RULES.with_name("alertmanager.yml").read_text())[1].split("|")
+    assert pages == {"VipOutage", *inhibited, *independent}
