@@ -429,17 +429,21 @@ static void collect_problem(struct collector *collector, const struct problem *p
     }
 }
 
-/* A pause begins no alert, and ends none. */
+/* A pause begins no alert, and ends none. An outage without its own alert may be in the shared one. */
 static void keep_open_alerts(struct collector *collector, const struct problem_list *problems)
 {
     const struct table *table = collector->call->table;
 
     FOR_PROBLEMS(problem, problems)
     {
-        if (!problem->is_paused || table->alerts.n == 0) {
+        if (!problem->is_excused || table->alerts.n == 0) {
             continue;
         }
-        struct alert alert = describe_labels(table, problem, alert_rules_get(problem->cause)->severity);
+        const struct alert_rule *rule = alert_rules_get(problem->cause);
+        struct alert alert = describe_labels(table, problem, rule->severity);
+        if (rule->source == ALERT_SOURCE_OUTAGE && !is_open(table, alert.key)) {
+            alert.key = make_outage_key(table, SLOT_NONE);
+        }
         if (!is_open(table, alert.key) || !reserve_place(collector, &alert)) {
             continue;
         }

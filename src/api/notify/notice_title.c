@@ -107,14 +107,30 @@ static uint32_t count_announced_down_vips(const struct notice *notice)
     return n_vips;
 }
 
+/* Counts the alerts after the first that are as severe, and are not just the cause of an outage. */
+static void write_number_of_further_faults(const struct notice *notice, struct buffer *title)
+{
+    unsigned n_faults = 0;
+
+    for (unsigned i = 1; i < notice->n_alerts; i++) {
+        const struct alert *alert = notice->alerts[i];
+        enum problem_cause cause = problem_cause_from_string(alert->cause);
+        bool is_cause_of_outage = alert->severity == SEVERITY_CRITICAL &&
+                                  (cause == PROBLEM_BACKENDS_FAILING || cause == PROBLEM_ADDRESS_CONFLICT);
+
+        n_faults += alert->severity == notice->alerts[0]->severity && !is_cause_of_outage;
+    }
+    if (n_faults > 0) {
+        buffer_print(title, ", and %u more", n_faults);
+    }
+}
+
 static void write_title_of_resolution(const struct notice *notice, struct buffer *title)
 {
     const struct alert *remaining = notice_find_remaining_alert(notice);
 
     buffer_print(title, "%s%.100s", remaining == NULL ? "resolved: " : "", notice->items[0].text);
-    if (notice->n_alerts > 1) {
-        buffer_print(title, ", and %u more", notice->n_alerts - 1);
-    }
+    write_number_of_further_faults(notice, title);
     if (remaining != NULL) {
         buffer_print(title, "; still open: %s", remaining->summary);
     }
@@ -172,7 +188,8 @@ void notice_write_title(struct notice *notice)
         buffer_print(&title, "DOWN: %u VIP%s not held by any node", n_down, n_down == 1 ? " is" : "s are");
         write_failed_nodes(notice, "; ", &title);
     } else if (has_page) {
-        write_worst_item(notice, &title);
+        buffer_print(&title, "%.150s", notice->items[0].text);
+        write_number_of_further_faults(notice, &title);
     } else {
         write_title_of_events(notice, &title);
     }

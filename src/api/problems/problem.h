@@ -31,7 +31,7 @@ struct problem
     /* A fault is usually observed first, and confirmed when the table has it, or when its grace is over. */
     bool is_observed;  /* `status` lists it. */
     bool is_confirmed; /* It gets an alert, and is counted in the metric. */
-    bool is_paused;    /* A pause excuses it. It is never confirmed, but keeps an alert that is open. */
+    bool is_excused;   /* It is paused or a duplicate, so it is never confirmed, but keeps an open alert. */
 
     bool is_unserved; /* It is the reason why the VIP's clients are not served. A VIP has at most one such. */
     struct problem *next;

@@ -36,7 +36,7 @@ static void add_if_present(const struct api_call *call, struct problem_list *lis
 static void add_server_problem(const struct api_call *call, struct problem_list *list, struct problem problem,
                                bool is_observed, bool is_confirmed)
 {
-    if (!problem.is_paused) {
+    if (!problem.is_excused) {
         add_if_present(call, list, problem, is_observed, is_confirmed);
     } else if (is_confirmed) {
         problem.in_family[0] = false;
@@ -84,7 +84,7 @@ static void detect_role_problems(const struct api_call *call, struct problem_lis
     bool is_recorded = check->alarm == ALARM_NONE_PASSES && !(has_results && observed == ALARM_OFF);
     bool is_missing =
         observed == ALARM_NONE_PASSES && (is_recorded || !awaits_result_of_primary(call->table, check));
-    missing.is_paused = pause_covers_check(call->table, slot);
+    missing.is_excused = pause_covers_check(call->table, slot);
     add_server_problem(call, list, missing, is_missing, is_recorded);
     add_if_present(call, list, make_problem(PROBLEM_ROLE_DUPLICATED, ALERT_SUBJECT_CHECK, slot, SLOT_NONE),
                    observed == ALARM_SEVERAL_PASS, check->alarm == ALARM_SEVERAL_PASS);
@@ -99,7 +99,7 @@ static void detect_check_problems(const struct api_call *call, struct problem_li
         return;
     }
     struct problem problem = make_problem(PROBLEM_CHECK_FAILING, ALERT_SUBJECT_CHECK, slot, SLOT_NONE);
-    problem.is_paused = table->checks[slot].failing != 0 && pause_covers_check(table, slot);
+    problem.is_excused = table->checks[slot].failing != 0 && pause_covers_check(table, slot);
     FOR_BITS(node, table->checks[slot].failing) {
         bool counts = table->nodes[node].status == NODE_ADMITTED && !table->nodes[node].witness;
 
@@ -129,8 +129,8 @@ static void detect_pool_problems(const struct api_call *call, struct problem_lis
             !drained.in_family[i] && service_all_backends_failed(service, &health, FAMILIES[i]);
         split.in_family[i] = service_is_role_duplicated(service, &health, FAMILIES[i]);
     }
-    drained.is_paused = pause_covers_service(call->table, slot);
-    failing.is_paused = drained.is_paused;
+    drained.is_excused = pause_covers_service(call->table, slot);
+    failing.is_excused = drained.is_excused;
     add_server_problem(call, list, drained, drained.in_family[0] || drained.in_family[1], false);
     add_server_problem(call, list, failing, failing.in_family[0] || failing.in_family[1],
                        service->alarm == ALARM_NONE_PASSES);
@@ -147,7 +147,7 @@ static void detect_service_problems(const struct api_call *call, struct problem_
     if (service->check.role) {
         return; /* All backends but one should fail. */
     }
-    problem.is_paused = pause_covers_service(call->table, slot);
+    problem.is_excused = pause_covers_service(call->table, slot);
     for (int backend = 0; backend < service->n_backends; backend++) {
         problem.backend = backend;
         add_server_problem(call, list, problem, false, service->backends[backend].has_failed);
@@ -245,7 +245,7 @@ static void detect_paused_faults(const struct api_call *call, struct problem_lis
     unsigned n_ports = owner != SLOT_NONE ? readiness_get_ports(call->table, slot, &ports) : 0;
     unsigned n_working = 0;
 
-    failure.is_paused = true;
+    failure.is_excused = true;
     for (unsigned i = 0; i < n_ports; i++) {
         bool works = port_sign_get_state(learnt_port_get_sign(&ports[i], owner)) == PORT_WORKS;
 
@@ -253,7 +253,7 @@ static void detect_paused_faults(const struct api_call *call, struct problem_lis
         failure.port = (struct problem_port){.number = ports[i].number, .is_udp = ports[i].is_udp};
         add_server_problem(call, list, failure, false, !works);
     }
-    outage.is_paused = true;
+    outage.is_excused = true;
     add_server_problem(call, list, outage, false, state == SERVED_PAUSED || (n_ports > 0 && n_working == 0));
 }
 

@@ -37,6 +37,7 @@
 #include "api/vip/group.h"
 #include "api/vip/exclusivity.h"
 #include "api/vip/provider.h"
+#include "api/vip/served.h"
 #include "api/vip/serving.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
@@ -283,7 +284,9 @@ static const char *effect_of_check(const struct api_call *call, int check, uint6
             continue;
         }
         if (vip->owner != SLOT_NONE && has_bit(failing, vip->owner)) {
-            return api_format(call, "VIP %s stays on its owner %s: no other node can hold it", vip->name, table->nodes[vip->owner].name);
+            bool is_down = api_judge_served(call, NULL, slot).state == SERVED_FAULTY;
+            return api_format(call, "VIP %s %s on its owner %s: no other node can hold it", vip->name,
+                              is_down ? "is held, but not serving, and stays" : "stays", table->nodes[vip->owner].name);
         }
         if (n == 0) {
             first = vip->name;
@@ -557,6 +560,7 @@ static struct problem convert_finding(const struct table *table, const struct li
 {
     const struct finding *finding = &listed->details;
     int vip = finding->vip != NULL ? table_vip_by_name(table, finding->vip) : SLOT_NONE;
+    bool is_excused = finding->is_paused || (listed->is_duplicate && finding->cause == PROBLEM_PORT_FAILING);
 
     return (struct problem){
         .cause = finding->cause,
@@ -567,8 +571,8 @@ static struct problem convert_finding(const struct table *table, const struct li
         .detail = listed->message,
         .port = finding->port,
         .is_observed = true,
-        .is_confirmed = !finding->is_paused,
-        .is_paused = finding->is_paused,
+        .is_confirmed = !is_excused,
+        .is_excused = is_excused,
     };
 }
 
@@ -579,7 +583,9 @@ struct problem_list api_detect_problems(const struct api_call *call)
     struct problem_list all = {0};
 
     looking.findings = &findings;
-    for (const struct listed_finding *listed = problems_of(&looking, SLOT_NONE); listed != NULL; listed = listed->next) {
+    struct listed_finding *problems = problems_of(&looking, SLOT_NONE);
+    api_mark_duplicate_problems(&looking, problems);
+    for (const struct listed_finding *listed = problems; listed != NULL; listed = listed->next) {
         if (!listed->details.is_derived) {
             const struct problem problem = convert_finding(call->table, listed);
             api_append_problem(call, &all, &problem);

@@ -7,12 +7,15 @@ import pytest
 import browser as chromium
 import scenes
 from cluster import CALM, VIPCTL, Cluster, run
-from waits import eventually
+from outage_stories import FIRST_PORT, OutageStage
+from role_programs import install_role_programs, set_answer
+from waits import after, eventually
 from web_page import assert_no_browser_errors, click_element, get_element_text, needs_browser, open_page, wait_element_shows
 
 pytestmark = [needs_browser, pytest.mark.weight(2)]
 
 LONG_ADDRESS = "2001:db8:1234:5678:9abc:def0:1234:5678/128"
+STALE_COUNTS_S = 30  # The counts of a minute would not have run out by then.
 
 
 @pytest.fixture(scope="module")
@@ -140,3 +143,44 @@ def test_page_works_with_tls_and_passwords(cluster, chrome, tmp_path):
         wait_element_shows(chrome, "#detail", "Group\ndata")
         click_element(chrome, "#detail-close")
         eventually(lambda: chrome.execute_script("return document.querySelector('#detail').open"), False)
+
+
+@pytest.mark.release
+def test_a_dead_primary_is_one_problem(chrome):
+    with Cluster(3, profile=CALM) as cluster:
+        install_role_programs(cluster, "a")
+        a = cluster.start().wait_formed()["a"]
+        a.vipctl("check", "add", "primary", "--exec", "primary", "--role", "--rise", "1", "--every", "1s")
+        cluster.add_vip(cluster.vip4(0), "--name", "db", "--require", "primary")
+        with scenes.Web(VIPCTL, a.control) as web:
+            open_page(chrome, web.url)
+            set_answer(a, "down")
+            eventually(lambda: cluster.vip("db"), lambda vip: vip["outage"] and vip["state"] == "unheld")
+            wait_element_shows(chrome, "#health", "VIP db is down", "no node has the role")
+            wait_element_shows(chrome, "#vip-table", "unheld")
+            assert len(list_texts(chrome, "#health .problems > li")) == 1
+            assert "to nobody" not in wait_element_shows(chrome, "#event-list", "VIP db", "role")
+
+
+@pytest.mark.release
+def test_clients_are_counted_only_at_open_ports_of_a_held_vip(chrome):
+    def read_counts():
+        return list_texts(chrome, "#vip-table td[data-of=clients]")
+
+    def has_answers(counts):
+        return any(re.match(r"[1-9]\d* of ", count) for count in counts)
+
+    with Cluster(3, profile=CALM) as cluster, OutageStage(cluster.start().wait_formed(), {"web": ["--nodes", "c"]}).serve_clients():
+        a = cluster["a"]
+        with scenes.Web(VIPCTL, a.control) as web:
+            open_page(chrome, web.url)
+            eventually(read_counts, has_answers)
+            a.vipctl("vip", "set", "web", "--ports", "443", "--force")
+            closed = after(STALE_COUNTS_S)
+            assert not has_answers(eventually(read_counts, lambda counts: not has_answers(counts) or closed()))
+            a.vipctl("vip", "set", "web", "--ports", str(FIRST_PORT), "--force")
+            eventually(read_counts, has_answers)
+            cluster["c"].kill()
+            wait_element_shows(chrome, "#vip-table", "unheld")
+            assert read_counts() == [""]
+            assert "1 min" in get_element_text(chrome, "#vip-table th[data-of=clients]").lower()

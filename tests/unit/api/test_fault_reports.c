@@ -116,9 +116,10 @@ static const struct report_case CASES[] = {
                  {"explain vip web", {"node=c *shop cause=check-fails"}},
                  {"history", {"kind=move subject=web *cause=check-failed why=check shop failed on c"}}}},
     {"a check fails on all nodes", "fail_check abc; wait 20s", .causes = "vip-not-serving check-failing",
-     .problems = {"check shop fails on every node since *: connection refused", "VIP web stays on its owner c",
-                  "VIP web is held, but not serving since *its owner c fails the check shop"},
-     .notification = "critical: [prod] VIP web is held, but is not serving its clients, and 3 more"},
+     .problems = {"check shop fails on every node since *: connection refused", "VIP web is held, but not serving*its owner c"},
+     .notification = "critical: [prod] VIP web is held, but is not serving its clients",
+     .replies = {{"status", {"cause=vip-not-serving duplicate=true", "!cause=check-failing duplicate",
+                             "VIP web is held, but not serving since *its owner c fails the check shop"}}}},
 
     /* ---- VIPs that are held, but do not work ---- */
     {"another host announces a VIP", "defend c web", .causes = "address-conflict",
@@ -127,8 +128,10 @@ static const struct report_case CASES[] = {
                      "but clients may reach the wrong host",
      .replies = {{"explain vip web", {"hosts=*02:66:00:00:00:01"}}}},
     {"another host keeps announcing a VIP", "defend_in_vain c web; wait 20s", .causes = "vip-not-serving address-conflict",
-     .problems = {"VIP web is held, but not serving since *another host keeps announcing its address", "host 02:66:00:00:00:01"},
-     .notification = "critical: [prod] VIP web is held, but is not serving its clients, and 1 more"},
+     .problems = {"host 02:66:00:00:00:01"},
+     .notification = "critical: [prod] VIP web is held, but is not serving its clients",
+     .replies = {{"status", {"cause=vip-not-serving duplicate=true",
+                             "VIP web is held, but not serving since *another host keeps announcing its address"}}}},
     {"the owner has no return route", "probe c no-route; " WEB_IS_SILENT, .causes = "vip-unreachable",
      .problems = {"VIP web is held, but unreachable: c has no route back", "vipctl explain vip web"},
      .notification = UNREACHABLE,
@@ -174,7 +177,7 @@ static const struct report_case CASES[] = {
     {"a node with a failing check crashes", "fail_check c; kill c", .causes = "node-down", .notification = C_FAILED},
     {"a full disk and a crash of another node", "fill_disk b; kill c", .causes = "node-down disk-full", .notification = C_FAILED},
     {"the owner of an unreachable VIP crashes", "probe c no-route; " WEB_IS_SILENT "; kill c", .causes = "node-down vip-unheld",
-     .problems = {"!c has no route back"}, .notification = UNREACHABLE ", and 1 more"}, /* The outage keeps its alert. */
+     .problems = {"!c has no route back"}, .notification = UNREACHABLE}, /* The outage keeps its alert. */
     {"a node whose UDP did not arrive crashes", "drop_udp_from c; kill c", .causes = "node-down", .notification = C_FAILED},
     {"a node that received no UDP crashes", "drop_udp_to c; kill c", .causes = "node-down", .notification = C_FAILED},
     {"a stopped and a crashed node", "stop b; kill c", .causes = "no-quorum", .notification = NO_QUORUM},
