@@ -28,6 +28,7 @@
  * - The pauses of VIPs (pause.md) with their clock, `COMMAND_PAUSE`, and the events `vip-pause` and `vip-resume`.
  * - A check says whether it has passed since its last change (changes.md).
  * - The keys `source` and `pending` of `notify.report`, with which nodes take turns (notifications.md).
+ * - An alert has the receivers that have missed it, and those to which it is being resent (notifications.md).
  * - The requests `ports.doubt`, `ports.probe`, `ports.probed` and `ports.report` (readiness.md).
  * - The learnt ports with the nodes' verdicts (readiness.md), `COMMAND_PORTS`, and `ignore-ports` for VIPs. Drains, pins and
  *   moves record whether they were forced, and a VIP has the origin of its planned move.
@@ -37,6 +38,7 @@
  */
 
 #define OUTAGE_MEMBERS_FORMAT 11 /* An outage only counts its VIPs, and an ordinary one is not recorded. */
+#define MISSED_ALERTS_FORMAT 11 /* The alerts of a discarded message count as delivered. */
 #define RECOVERED_CHECKS_FORMAT 11 /* The hold-down of a check counts as a fault of its VIPs. */
 #define PAUSE_FORMAT 11 /* No VIP is paused. */
 #define READINESS_FORMAT 11 /* The table has no learnt ports. */

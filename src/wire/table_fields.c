@@ -295,6 +295,8 @@ FIELDS(ALERT_FIELDS,
     INT_FROM(alert, ended_ms, 0, INT64_MAX),
     UINT(alert, receivers),
     UINT(alert, resolving),
+    UINT(alert, missed, .since = MISSED_ALERTS_FORMAT),
+    UINT(alert, resending, .since = MISSED_ALERTS_FORMAT),
     ARRAY(alert, announced, RECEIVERS_MAX, MESSAGE_NUMBER));
 /* clang-format on */
 

@@ -373,18 +373,17 @@ static bool is_aftermath(const struct notice_event *event)
     return event->over || kind == HISTORY_MOVE || kind == HISTORY_UNIT_RUNS;
 }
 
-void notice_check_if_message_is_due(const struct api_view *view, const struct receiver *receiver,
-                                    uint64_t end, struct notice_due *ret)
+void notice_check_if_message_is_due(const struct table *table, const struct receiver *receiver, uint64_t end,
+                                    struct notice_due *ret)
 {
     struct notice_event event;
     struct notice_walk walk;
 
     /* The page for a past outage is followed by its resolution. */
     *ret = (struct notice_due){.any = receiver->unheld > 0};
-    notice_start_event_iterator(&walk, view->table, receiver,
-                                notice_get_first_unsent_entry(view->table, receiver), end);
+    notice_start_event_iterator(&walk, table, receiver, notice_get_first_unsent_entry(table, receiver), end);
     while (notice_get_next_event(&walk, &event)) {
-        if (!notice_filter_matches_event(view->table, receiver, &event) ||
+        if (!notice_filter_matches_event(table, receiver, &event) ||
             is_deferred_delivery_failure_event(receiver, event.entry)) {
             continue;
         }

@@ -77,8 +77,8 @@ struct notice_due
 };
 
 /* Stores in `*ret` whether `receiver` needs a message for the entries from receiver->told up to `end`. */
-void notice_check_if_message_is_due(const struct api_view *view, const struct receiver *receiver,
-                                    uint64_t end, struct notice_due *ret);
+void notice_check_if_message_is_due(const struct table *table, const struct receiver *receiver, uint64_t end,
+                                    struct notice_due *ret);
 
 /*
  * Returns whether the history entries from `from` up to `end` contain a test event ("notify.test") for

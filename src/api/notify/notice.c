@@ -299,12 +299,42 @@ struct delivery_item notice_plan_message(const struct api_view *view, int slot)
     if (receiver_awaits_lone_resolution(table, &table->receivers[slot])) {
         return (struct delivery_item){.what = DELIVERY_BEGINS, .end = table->receivers[slot].told};
     }
-    notice_check_if_message_is_due(view, &table->receivers[slot], table->n_history, &due);
+    notice_check_if_message_is_due(table, &table->receivers[slot], table->n_history, &due);
+    bool has_news = due.any || backlog.has_new || backlog.has_ended;
+    bool is_resend = backlog.has_missed && table->receivers[slot].told == table->n_history;
     return (struct delivery_item){
-        .what = due.any || backlog.has_new || backlog.has_ended ? DELIVERY_BEGINS : DELIVERY_SKIPS,
+        .what = has_news || is_resend ? DELIVERY_BEGINS : DELIVERY_SKIPS,
         .end = table->n_history,
         .resolves = backlog.has_ended && !backlog.has_new && !due.needs_attention,
     };
+}
+
+static bool is_resend_pending(const struct table *table, int slot)
+{
+    FOR_FIRST(alert, table->alerts.items, table->alerts.n) {
+        if (has_bit(alert->resending | (alert->missed & alert->resolving), slot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool notice_gives_way(const struct table *table, int slot, bool is_hopeless, uint64_t *n_events_seen)
+{
+    if (!is_hopeless && !is_resend_pending(table, slot)) {
+        return false;
+    }
+    const struct alert_backlog backlog = alerts_get_backlog(&table->alerts, slot);
+    struct receiver afterwards = table->receivers[slot];
+    struct notice_due due;
+
+    afterwards.told = MAX(afterwards.end, *n_events_seen);
+    afterwards.unheld = 0;
+    notice_check_if_message_is_due(table, &afterwards, table->n_history, &due);
+    if (!due.any) {
+        *n_events_seen = table->n_history;
+    }
+    return due.any || backlog.has_new || backlog.has_ended;
 }
 
 /* A past outage has no alert, but its page and the next message, which resolves it, are an incident too. */

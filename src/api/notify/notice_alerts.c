@@ -93,18 +93,13 @@ static void add_line(struct notice *notice, const struct alert *alert)
     notice_describe_alert(notice->view->table, alert, notice->resolves, &text);
 }
 
-static bool is_in_message(const struct notice *notice, const struct alert *alert, int slot)
-{
-    return has_bit(alert->resolving, slot) ||
-           alert->announced[slot] == receiver_get_message_number(notice->receiver);
-}
-
 static void collect_alerts_of_severity(struct notice *notice, int slot, enum severity severity)
 {
     const struct alerts *alerts = &notice->view->table->alerts;
 
     FOR_FIRST(alert, alerts->items, alerts->n) {
-        if (alert->severity == severity && is_in_message(notice, alert, slot)) {
+        if (alert->severity == severity &&
+            alert_is_in_message(alert, slot, receiver_get_message_number(notice->receiver))) {
             notice->resolves = has_bit(alert->resolving, slot);
             notice->alerts[notice->n_alerts] = alert;
             notice->n_alerts++;

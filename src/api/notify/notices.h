@@ -86,6 +86,11 @@ struct notice
  * nothing concerns it. Only `what`, `end` and `resolves` are set. */
 struct delivery_item notice_plan_message(const struct api_view *view, int slot);
 
+/* Returns whether to discard the pending message of the receiver in `slot`, whose last attempt has failed.
+ * It must hold up news, and be hopeless or only resend missed alerts. The caller keeps *n_events_seen for the
+ * receiver, so that no call reads an event again. */
+bool notice_gives_way(const struct table *table, int slot, bool is_hopeless, uint64_t *n_events_seen);
+
 /* Composes the pending message for `receiver`. Returns the message, or NULL if memory ran out. The caller
  * frees the message, which points to `view` and `receiver`. */
 struct notice *notice_compose_message(const struct api_view *view, const struct receiver *receiver);

@@ -47,7 +47,7 @@ bool message_gathering_poll(struct message_gathering *gathering, const struct ta
         gathering->page_due_ms = now_ms + GATHER_PAGE_MS;
     }
     if (receiver->told >= table->n_history && receiver->unheld == 0 && !backlog.has_new &&
-        !backlog.has_ended) {
+        !backlog.has_ended && !backlog.has_missed) {
         gathering->first_news_ms = 0;
         return false;
     }

@@ -28,6 +28,7 @@ struct receiver_state
     uint64_t proposed_index; /* The leader takes the next step when it has applied this entry. */
     uint64_t next_repetition_ms;
     uint64_t n_events_hurried; /* Test events up to this position have already caused an early attempt. */
+    uint64_t n_events_seen;    /* The events up to this position are no news that the message holds up. */
 };
 
 struct notifications
@@ -106,7 +107,8 @@ static bool advance_message(struct notifications *notifications, int slot, uint6
     if (message->is_delivered) {
         step.what = DELIVERY_DONE;
         propose_step(notifications, slot, step);
-    } else if (message->is_hopeless) {
+    } else if (now_ms < message->next_attempt_ms && /* A page or a test first gets it another attempt. */
+               notice_gives_way(table, slot, message->is_hopeless, &state->n_events_seen)) {
         step.what = DELIVERY_LOST;
         TEXT_COPY(step.why, message->error);
         propose_step(notifications, slot, step);
@@ -306,11 +308,8 @@ struct notifications *notifications_new(const struct context *context, struct ra
 {
     struct notifications *notifications = daemon_alloc(sizeof *notifications);
 
-    notifications->context = context;
-    notifications->raft = raft;
-    notifications->members = members;
-    notifications->storage = storage;
-    notifications->view = view;
+    *notifications = (struct notifications){
+        .context = context, .raft = raft, .members = members, .storage = storage, .view = view};
     notifications->survey = survey;
     notifications->loaded_epoch = UINT32_MAX;
     notifications->queue = send_queue_new(context, members, view);

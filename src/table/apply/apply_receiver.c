@@ -88,7 +88,11 @@ static bool assign_alerts(const struct apply *apply, const struct receiver *rece
     if (item->resolves) {
         return alerts_begin_resolution(alerts, get_slot(apply, receiver));
     }
-    return alerts_begin_announcement(alerts, get_slot(apply, receiver), item->number);
+    if (alerts_begin_announcement(alerts, get_slot(apply, receiver), item->number)) {
+        return true;
+    }
+    /* Missed alerts get a message of their own, because the receiver may reject them again. */
+    return item->end == receiver->told && alerts_begin_resend(alerts, get_slot(apply, receiver));
 }
 
 static void begin_delivery(const struct apply *apply, struct receiver *receiver,
@@ -133,7 +137,9 @@ static bool finish_delivery(const struct apply *apply, struct receiver *receiver
     receiver->told = receiver->end;
     receiver->unheld = item->unheld;
     receiver->end = 0;
-    alerts_finish_message(&apply->table->alerts, get_slot(apply, receiver));
+    alerts_finish_message(&apply->table->alerts, get_slot(apply, receiver),
+                          receiver_get_message_number(receiver),
+                          item->what == DELIVERY_LOST && apply->table->format >= MISSED_ALERTS_FORMAT);
     return true;
 }
 

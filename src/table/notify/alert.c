@@ -65,6 +65,8 @@ static void add_alert(struct alerts *alerts, const struct alert *observed)
     alerts->n++;
     *alert = *observed;
     alert->resolving = 0;
+    alert->missed = 0;
+    alert->resending = 0;
     memset(alert->announced, 0, sizeof alert->announced);
 }
 
@@ -104,6 +106,9 @@ void alerts_update(struct alerts *alerts, const struct alert *observed)
     }
     /* An alert that returns before all receivers know of its end keeps its labels, which they have got. */
     struct alert *alert = &alerts->items[found - alerts->items];
+    if (observed->ended_ms != 0) {
+        alert->missed = 0; /* Its end is news for every receiver. */
+    }
     alert->ended_ms = observed->ended_ms;
     alert->receivers |= observed->receivers;
     remove_resolved_alerts(alerts);
@@ -116,7 +121,18 @@ static bool is_new_for(const struct alert *alert, int slot)
 
 static bool has_ended_for(const struct alert *alert, int slot)
 {
-    return alert->ended_ms != 0 && alert->announced[slot] != 0;
+    return alert->ended_ms != 0 && alert->announced[slot] != 0 &&
+           !has_bit(alert->resolving | alert->missed, slot);
+}
+
+static bool has_been_missed_by(const struct alert *alert, int slot)
+{
+    return has_bit(alert->missed, slot);
+}
+
+static void assign_receiver(uint16_t *set, int slot, bool is_member)
+{
+    *set = (uint16_t)((*set & ~(1u << slot)) | (unsigned)is_member << slot);
 }
 
 struct alert_backlog alerts_get_backlog(const struct alerts *alerts, int slot)
@@ -127,6 +143,7 @@ struct alert_backlog alerts_get_backlog(const struct alerts *alerts, int slot)
         backlog.has_new |= is_new_for(alert, slot);
         backlog.has_new_critical |= is_new_for(alert, slot) && alert->severity == SEVERITY_CRITICAL;
         backlog.has_ended |= has_ended_for(alert, slot);
+        backlog.has_missed |= has_been_missed_by(alert, slot);
     }
     return backlog;
 }
@@ -163,23 +180,65 @@ bool alerts_begin_resolution(struct alerts *alerts, int slot)
     }
     FOR_FIRST(alert, alerts->items, alerts->n) {
         if (has_ended_for(alert, slot) && alerts_share_incident(alert, worst, slot)) {
-            alert->resolving |= (uint16_t)(1u << slot);
+            assign_receiver(&alert->resolving, slot, true);
         }
     }
     return true;
 }
 
-static void forget_announcement(struct alert *alert, int slot)
+/* An open alert is more urgent than a resolution. */
+static bool is_more_urgent(const struct alert *a, const struct alert *b)
 {
-    alert->announced[slot] = 0;
-    alert->resolving &= (uint16_t) ~(1u << slot);
+    if ((a->ended_ms == 0) != (b->ended_ms == 0)) {
+        return a->ended_ms == 0;
+    }
+    return a->severity > b->severity;
 }
 
-void alerts_finish_message(struct alerts *alerts, int slot)
+bool alerts_begin_resend(struct alerts *alerts, int slot)
+{
+    const struct alert *first = nullptr;
+
+    FOR_FIRST(alert, alerts->items, alerts->n) {
+        if (has_been_missed_by(alert, slot) && (first == nullptr || is_more_urgent(alert, first))) {
+            first = alert;
+        }
+    }
+    if (first == nullptr) {
+        return false;
+    }
+    FOR_FIRST(alert, alerts->items, alerts->n) {
+        if (has_been_missed_by(alert, slot) && alerts_share_incident(alert, first, slot) &&
+            !is_more_urgent(first, alert)) {
+            assign_receiver(alert->ended_ms == 0 ? &alert->resending : &alert->resolving, slot, true);
+        }
+    }
+    return true;
+}
+
+bool alert_is_in_message(const struct alert *alert, int slot, uint64_t number)
+{
+    return has_bit(alert->resolving | alert->resending, slot) || alert->announced[slot] == number;
+}
+
+static void finish_message(struct alert *alert, int slot, bool is_missed)
+{
+    if (has_bit(alert->resolving, slot) && !is_missed) {
+        alert->announced[slot] = 0;
+    }
+    assign_receiver(&alert->resolving, slot, false);
+    assign_receiver(&alert->resending, slot, false);
+    assign_receiver(&alert->missed, slot, is_missed);
+}
+
+void alerts_finish_message(struct alerts *alerts, int slot, uint64_t number, bool is_missed)
 {
     FOR_FIRST(alert, alerts->items, alerts->n) {
-        if (has_bit(alert->resolving, slot)) {
-            forget_announcement(alert, slot);
+        if (alert_is_in_message(alert, slot, number)) {
+            /* If the alert has ended since its announcement, its resolution is due anyway. */
+            bool is_outdated = alert->ended_ms != 0 && !has_bit(alert->resolving, slot);
+
+            finish_message(alert, slot, is_missed && !is_outdated);
         }
     }
     remove_resolved_alerts(alerts);
@@ -188,8 +247,9 @@ void alerts_finish_message(struct alerts *alerts, int slot)
 void alerts_forget_receiver(struct alerts *alerts, int slot)
 {
     FOR_FIRST(alert, alerts->items, alerts->n) {
-        forget_announcement(alert, slot);
-        alert->receivers &= (uint16_t) ~(1u << slot);
+        finish_message(alert, slot, false);
+        alert->announced[slot] = 0;
+        assign_receiver(&alert->receivers, slot, false);
     }
     remove_resolved_alerts(alerts);
 }

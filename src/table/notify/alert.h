@@ -39,6 +39,8 @@ struct alert
 
     /* The table itself maintains the remaining members. */
     uint16_t resolving;                /* the set of receivers whose pending message resolves the alert */
+    uint16_t missed;                   /* the set of receivers whose last message about it was discarded */
+    uint16_t resending;                /* the set of receivers whose pending message announces it again */
     uint64_t announced[RECEIVERS_MAX]; /* the number of the message that announces it to a receiver, or 0 */
 };
 static_assert(RECEIVERS_MAX <= 16, "a set of receivers fits into 16 bits");
@@ -57,6 +59,7 @@ struct alert_backlog
     bool has_new;
     bool has_new_critical;
     bool has_ended;
+    bool has_missed; /* The beginning or the end of an alert was in a message that was discarded. */
 };
 
 /* Returns the alert with that key, or NULL. */
@@ -68,7 +71,7 @@ bool alert_is_announced(const struct alert *alert);
 /* Stores what the leader has observed of one alert: its beginning, its end, or further receivers. */
 void alerts_update(struct alerts *alerts, const struct alert *observed);
 
-/* Returns what the receiver in `slot` has not been sent yet. No message may be pending for it. */
+/* Returns what the receiver in `slot` has not been sent yet, apart from its pending message. */
 struct alert_backlog alerts_get_backlog(const struct alerts *alerts, int slot);
 
 /* Returns whether the two alerts were announced to the receiver in `slot` as one incident. */
@@ -80,8 +83,14 @@ bool alerts_begin_announcement(struct alerts *alerts, int slot, uint64_t number)
 /* Puts the ended alerts of one incident into the receiver's next message. Returns whether there are any. */
 bool alerts_begin_resolution(struct alerts *alerts, int slot);
 
-/* Records that the receiver's pending message has been delivered or given up. */
-void alerts_finish_message(struct alerts *alerts, int slot);
+/* Puts the missed alerts of one incident into the receiver's next message. Returns whether there are any. */
+bool alerts_begin_resend(struct alerts *alerts, int slot);
+
+/* Returns whether the alert is in the pending message of the receiver in `slot`, which has this `number`. */
+bool alert_is_in_message(const struct alert *alert, int slot, uint64_t number);
+
+/* Records that the receiver's pending message `number` is over. If `is_missed`, its alerts are still owed. */
+void alerts_finish_message(struct alerts *alerts, int slot, uint64_t number, bool is_missed);
 
 /* Forgets all about a receiver that is deleted. */
 void alerts_forget_receiver(struct alerts *alerts, int slot);

@@ -7,7 +7,7 @@ import pytest
 import control
 from cluster import CALM, Cluster, wait_until
 from receivers import ADDRESS, WEB, run_inbox
-from releases import BUILD_S, LAST_RELEASE, build_vipd, finish_upgrade
+from releases import BUILD_S, LAST_RELEASE, build_vipd, finish_upgrade, upgrade_node
 from waits import eventually
 
 pytestmark = pytest.mark.release
@@ -21,6 +21,48 @@ def add_pager(cluster, *target):
 
 def list_messages(received):
     return [json.loads(row["body"]) for row in received("http")]
+
+
+def install_pager_program(cluster):
+    """Returns a function that lists what the program `page` has taken. It fails on a node whose folder has the file `broken`."""
+    inbox = cluster.folder / "inbox"
+    inbox.touch()
+    for node in cluster:
+        hooks = node.extra["hooks-dir"] = node.folder / "hooks.d"
+        hooks.mkdir(mode=0o755, parents=True)
+        (hooks / "page").write_text(f"#!/bin/sh\n! test -e {node.folder}/broken && cat >>{inbox}\n")
+        (hooks / "page").chmod(0o755)
+    return lambda: [json.loads(line) for line in inbox.read_text().split("\n")[:-1]]
+
+
+def list_incidents(messages, status):
+    return {(each["groupKey"], each["alerts"][0]["fingerprint"]) for each in messages if each["status"] == status}
+
+
+def test_a_page_that_was_discarded_arrives_when_the_receiver_works_again():
+    with Cluster(1, CALM) as cluster:
+        read_messages, flag, broken = install_pager_program(cluster), cluster.folder / "flag", cluster["a"].folder / "broken"
+        (a,) = cluster.start().wait_formed()
+        flag.touch()
+        broken.touch()
+        a.vipctl("check", "add", "flag", "--file", flag)
+        cluster.add_vip(cluster.vip4(0), "--require", "flag")
+        add_pager(cluster, "--exec", "page")
+        flag.unlink()
+        wait_until(lambda: a.vipctl("notify", "show", "pager")["tries"] > 0, "the page has failed")
+
+        def retry_and_count_losses():
+            a.vipctl_raw("notify", "test", "pager")
+            return a.vipctl("notify", "show", "pager")["lost"]
+
+        def list_pages():
+            return [each for each in read_messages() if each["alerts"][0]["labels"]["alertname"] == "VipdVipNotServing"]
+
+        eventually(retry_and_count_losses)
+        broken.unlink()
+        pages = eventually(lambda: list_incidents(list_pages(), "firing"))
+        flag.touch()
+        eventually(lambda: list_incidents(list_pages(), "resolved"), pages)
 
 
 def test_another_node_sends_what_the_receiver_refuses_from_the_leader():
@@ -78,19 +120,8 @@ def test_a_receiver_that_is_down_during_a_lost_quorum_is_paged_afterwards():
 def test_the_alerts_of_the_last_release_are_resolved_under_their_keys():
     old_vipd = build_vipd(LAST_RELEASE)
     with Cluster(3, CALM) as cluster:
-        inbox, flag, hooks = (cluster.folder / name for name in ("inbox", "flag", "hooks.d"))
-        hooks.mkdir(mode=0o755)
-        (hooks / "page").write_text(f"#!/bin/sh\ncat >>{inbox}\n")
-        (hooks / "page").chmod(0o755)
-        inbox.touch()
+        read_messages, flag = install_pager_program(cluster), cluster.folder / "flag"
         flag.touch()
-
-        def list_incidents(status):
-            messages = [json.loads(line) for line in inbox.read_text().split("\n")[:-1]]
-            return {(each["groupKey"], each["alerts"][0]["fingerprint"]) for each in messages if each["status"] == status}
-
-        for node in cluster:
-            node.extra["hooks-dir"] = hooks
         a, b, c = (node.start(vipd=old_vipd) for node in cluster)
         cluster.wait_formed()
         a.vipctl("check", "add", "flag", "--file", flag)
@@ -100,11 +131,47 @@ def test_the_alerts_of_the_last_release_are_resolved_under_their_keys():
         eventually(lambda: a.vipctl("notify", "show", "pager")["sent"], 1)
         b.kill()
         c.kill()
-        pages = eventually(lambda: list_incidents("firing"), lambda incidents: len(incidents) == 2)
+        pages = eventually(lambda: list_incidents(read_messages(), "firing"), lambda incidents: len(incidents) == 2)
 
         b.start(vipd=old_vipd)
         c.start(vipd=old_vipd)
         cluster.wait_formed()  # The page stays open for some seconds, in which its sender is upgraded.
         finish_upgrade(a, b, c)
         flag.touch()
-        eventually(lambda: list_incidents("resolved"), lambda resolved: pages <= resolved)
+        eventually(lambda: list_incidents(read_messages(), "resolved"), lambda resolved: pages <= resolved)
+
+
+@pytest.mark.late
+@pytest.mark.limit(BUILD_S + 240)
+@pytest.mark.parametrize(("leader", "unable"), [("a", "a"), ("b", "bc")], ids=["new-leader", "old-leader"])
+def test_a_fault_during_the_upgrade_pages_and_is_resolved(leader, unable):
+    """Node a is upgraded, b is not, and c has the leader's version. The nodes in `unable` cannot deliver the second page."""
+    old_vipd = build_vipd(LAST_RELEASE)
+    with Cluster(3, CALM) as cluster:
+        read_messages, flag = install_pager_program(cluster), cluster.folder / "flag"
+        a, b, c = (node.start(vipd=old_vipd) for node in cluster)
+        cluster.wait_formed()
+        flag.touch()
+        a.vipctl("check", "add", "flag", "--file", flag)
+        cluster.add_vip(cluster.vip4(0), "--require", "flag")
+        add_pager(cluster, "--exec", "page")
+        upgrade_node(a)
+        if leader == "a":
+            upgrade_node(c)
+        wait_until(lambda: a.vipctl_raw("leader", "transfer", leader, "--wait").returncode == 0, "the leader is chosen")
+
+        def wait_for_pages(n_pages):
+            return eventually(lambda: list_incidents(read_messages(), "firing"), lambda pages: len(pages) == n_pages)
+
+        flag.unlink()
+        pages = wait_for_pages(1)
+        flag.touch()
+        eventually(lambda: list_incidents(read_messages(), "resolved"), pages)
+
+        for name in unable:
+            (cluster[name].folder / "broken").touch()
+        flag.unlink()
+        pages = wait_for_pages(2)
+        finish_upgrade(b, c)
+        flag.touch()
+        eventually(lambda: list_incidents(read_messages(), "resolved"), pages)

@@ -552,6 +552,72 @@ static void test_many_outages_fit_into_one_page(void **state)
     assert_string_equal(receive_after(story, "wait 5s", &second), "");
 }
 
+static void discard_message(struct story *story)
+{
+    const struct receiver *receiver = &story->cluster->table->receivers[0];
+
+    story_commit_delivery(story, (struct delivery_item){.what = DELIVERY_LOST, .end = receiver->end});
+}
+
+/* Begins the message that follows the skipping of events, which must have only missed alerts. */
+static void begin_resend(struct story *story)
+{
+    const struct receiver *receiver = &story->cluster->table->receivers[0];
+
+    assert_true(story_begin_message(story) || story_begin_message(story));
+    assert_int_equal(receiver->end, receiver->told);
+}
+
+static void test_discarded_page_and_resolution_arrive_under_their_key(void **state)
+{
+    struct story *story = *state;
+
+    story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
+    story_tell(story, "fail_check abc; wait 5s");
+    assert_true(story_begin_message(story));
+    discard_message(story);
+    assert_false(story_begin_message(story)); /* It skips the event about the loss. */
+    assert_matches(receive_after(story, "", &first), "critical firing: VIP web is held, but*");
+    assert_matches(first.incident, "*-1-critical");
+    assert_string_equal(receive_after(story, "", &second), "");
+
+    story_tell(story, "pass_check abc; wait 5s");
+    assert_true(story_begin_message(story));
+    discard_message(story);
+    assert_false(story_begin_message(story));
+    assert_matches(receive_after(story, "", &second), "critical resolved: *");
+    assert_string_equal(second.incident, first.incident);
+    assert_all_is_resolved(story);
+}
+
+static void test_rejected_message_gives_way_only_to_news(void **state)
+{
+    struct story *story = *state;
+    const struct table *table = story->cluster->table;
+    uint64_t n_seen = 0;
+
+    story_tell(story, "fill_disk b; wait 15s");
+    assert_true(story_begin_message(story));
+    story_tell(story, "rename a shop");
+    assert_false(notice_gives_way(table, 0, true, &n_seen));
+    story_tell(story, "fill_disk c; wait 15s");
+    assert_false(notice_gives_way(table, 0, false, &n_seen));
+    assert_true(notice_gives_way(table, 0, true, &n_seen));
+    discard_message(story);
+    assert_matches(receive_after(story, "", &first), "warning firing: node c: the disk*");
+    assert_null(strstr(first.json, "\"node\": \"b\""));
+
+    /* The receiver rejects the first alert again, which now delays nothing. */
+    begin_resend(story);
+    assert_false(notice_gives_way(table, 0, true, &n_seen));
+    story_tell(story, "limit c shop; kill c; wait 6s");
+    assert_true(notice_gives_way(table, 0, false, &n_seen));
+    discard_message(story);
+    assert_matches(receive_after(story, "", &first), "critical firing: *");
+    assert_matches(receive_after(story, "", &first), "warning firing: node b: the disk*");
+    assert_string_equal(receive_after(story, "", &first), "");
+}
+
 static void test_late_report_does_not_finish_the_next_message(void **state)
 {
     struct story *story = *state;
@@ -618,6 +684,25 @@ static void test_page_of_a_paused_vip_ends_only_with_its_fault(void **state)
     assert_string_equal(receive_after(*state, "wait 15s", &second), "");
     assert_matches(receive_after(*state, "pass_check abc; wait 15s", &second), "critical resolved: *");
     assert_all_is_resolved(*state);
+}
+
+static void test_pause_does_not_end_the_alert_that_many_vips_share(void **state)
+{
+    struct story *story = *state;
+    const char *last = FORMAT_TEMP("v%d", ALERT_OUTAGES_MAX - 1);
+
+    story->cluster->table->receivers[0].severity = SEVERITY_CRITICAL;
+    for (int i = 0; i < ALERT_OUTAGES_MAX; i++) {
+        assert_int_equal(add(story->bench, FORMAT_TEMP("10.0.0.%d/24", 100 + i), "name",
+                             FORMAT_TEMP("v%d", i), "nodes*", "c", "require*", "shop", NULL),
+                         CONTROL_DONE);
+    }
+    assert_matches(receive_after(story, "wait 2s; fail_check abc; wait 12s", &first), "critical firing: *");
+    assert_int_equal(story->cluster->table->alerts.n, ALERT_OUTAGES_MAX + 1);
+    assert_int_equal(ask(story->bench, "vip.pause", "vips*", last, NULL), CONTROL_DONE);
+    assert_string_equal(receive_after(story, "wait 10s", &second), "");
+    story_tell(story, "pass_check abc; wait 10s");
+    assert_all_is_resolved(story);
 }
 
 static void test_pause_does_not_end_the_page_of_a_port_that_it_makes_unknown(void **state)
@@ -712,6 +797,9 @@ int main(void)
         STORY_TEST(test_end_of_flapping_has_its_own_sentence),
         STORY_TEST(test_many_outages_fit_into_one_page),
         STORY_TEST(test_metric_counts_problems_whatever_is_sent),
+        STORY_TEST(test_discarded_page_and_resolution_arrive_under_their_key),
+        STORY_TEST(test_rejected_message_gives_way_only_to_news),
+        STORY_TEST(test_pause_does_not_end_the_alert_that_many_vips_share),
         STORY_TEST(test_late_report_does_not_finish_the_next_message),
         STORY_TEST(test_alerts_outlast_a_snapshot),
         STORY_TEST(test_status_knows_of_the_last_resort_of_a_stateless_vip),

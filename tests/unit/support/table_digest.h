@@ -378,6 +378,9 @@ static uint64_t digest_alerts(uint64_t hash, const struct alerts *alerts)
         hash = digest_number(digest_text(hash, alert->summary), alert->observer_id);
         hash = digest_number(digest_number(hash, (uint64_t)alert->since_ms), (uint64_t)alert->ended_ms);
         hash = digest_number(digest_number(hash, alert->receivers), alert->resolving);
+        if (alert->missed != 0 || alert->resending != 0) { /* since format 11 */
+            hash = digest_number(digest_number(hash, alert->missed), alert->resending);
+        }
         FOR_ALL(number, alert->announced) {
             hash = digest_number(hash, *number);
         }
