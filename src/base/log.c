@@ -29,6 +29,7 @@
 #define SD_JOURNAL_SUPPRESS_LOCATION /* the location would always be this file */
 #include <systemd/sd-journal.h>
 
+#include "base/clock.h"
 #include "base/journal.h"
 #include "base/log_fields.h"
 #include "base/throttle.h"
@@ -83,14 +84,6 @@ static struct
     char node[NODE_MAX];
     struct throttle throttles[LOG_IDS_N];
 } state = {.lock = PTHREAD_MUTEX_INITIALIZER, .level = LOG_NOTE};
-
-static int64_t monotonic_ms(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 /* systemd.exec(5): JOURNAL_STREAM holds device and inode of the stream; a redirected standard error differs. */
 static bool is_connected_to_journal(void)
@@ -417,7 +410,7 @@ void log_write(enum log_id id, const char *fields, ...)
         abort(); /* a bug: the catalogue is closed */
     }
     pthread_mutex_lock(&state.lock);
-    now_ms = monotonic_ms();
+    now_ms = (int64_t)clock_ms();
     report_suppressed(now_ms);
     if (CATALOGUE[id].level <= state.level &&
         (CATALOGUE[id].level == LOG_TRACE || throttle_pass(&state.throttles[id], now_ms, LINES_MAX, WINDOW_MS))) {

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "base/buffer.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/heap.h"
 #include "base/unit_message.h"
@@ -97,14 +98,6 @@ struct server
     unsigned n_units;
     struct unit units[TABLE_SIZE];
 };
-
-static uint64_t get_now_ns(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_BOOTTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 * NS_PER_MS + (uint64_t)now.tv_nsec;
-}
 
 static struct unit *find_unit(struct server *server, const char *name)
 {
@@ -263,9 +256,9 @@ static void receive_daemon_messages(struct server *server)
 static void refuse_connection(struct server *server, int client)
 {
     close(client);
-    if (get_now_ns() >= server->refusal_pause_end_ns) {
+    if (clock_ns(CLOCK_BOOTTIME) >= server->refusal_pause_end_ns) {
         fprintf(stderr, "refused a connection from a process that is not the daemon\n");
-        server->refusal_pause_end_ns = get_now_ns() + REFUSAL_PAUSE_NS;
+        server->refusal_pause_end_ns = clock_ns(CLOCK_BOOTTIME) + REFUSAL_PAUSE_NS;
     }
 }
 
@@ -470,7 +463,8 @@ static void update_state_of_started_unit(struct unit *unit, const struct systemd
                                          bool has_lease)
 {
     bool is_active = is_in_state_without_pending_job(status, SYSTEMD_ACTIVE);
-    bool is_looping = crash_loop_record_status(&unit->crash_loop, status, get_now_ns() / NS_PER_MS);
+    bool is_looping =
+        crash_loop_record_status(&unit->crash_loop, status, clock_ns(CLOCK_BOOTTIME) / NS_PER_MS);
     bool has_failed = is_looping || (is_active && status->has_dead_server);
 
     if (!has_lease || !has_failed) {
@@ -560,7 +554,7 @@ static int reconcile_suspended_unit(struct server *server, struct unit *unit)
         forbid_continuation(unit);
         return 0;
     }
-    if (get_now_ns() >= MIN(unit->lease_end_ns, unit->suspension.kill_ns)) {
+    if (clock_ns(CLOCK_BOOTTIME) >= MIN(unit->lease_end_ns, unit->suspension.kill_ns)) {
         return 0;
     }
     fprintf(stderr, "continuing %s: no other node has run it\n", unit->name);
@@ -591,7 +585,7 @@ static void reconcile_unit_if_due(struct server *server, struct unit *unit)
 {
     /* The calls to systemd for other units may have taken long. So the daemon's messages are read again, in
      * case one of them renews the lease. */
-    uint64_t now_ns = get_now_ns();
+    uint64_t now_ns = clock_ns(CLOCK_BOOTTIME);
     accept_daemon_and_receive_requests(server);
     halt_expired_units(server, now_ns);
     if (unit->suspension.is_active) {
@@ -635,7 +629,7 @@ static void forget_finished_units(struct server *server)
 
 static int write_handover_file(const struct server *server)
 {
-    uint64_t now_ns = get_now_ns();
+    uint64_t now_ns = clock_ns(CLOCK_BOOTTIME);
     struct unit_message message = {.version = UNIT_MESSAGE_VERSION,
                                    .lease_end_ns = now_ns + RESTART_LEASE_NS};
 
@@ -750,7 +744,7 @@ static void exit_if_restarted(struct server *server)
     }
     receive_daemon_messages(server);
     close_daemon_connection(server);
-    halt_expired_units(server, get_now_ns());
+    halt_expired_units(server, clock_ns(CLOCK_BOOTTIME));
     int err = write_handover_file(server);
     if (err < 0) {
         fprintf(stderr, "cannot write " HANDOVER_PATH ", so the units may stop: %s\n", strerror(-err));
@@ -771,7 +765,7 @@ static void on_unit_changed(void *ud, const char *name)
 
 static void notify_watchdog_if_due(struct server *server)
 {
-    uint64_t now_ns = get_now_ns();
+    uint64_t now_ns = clock_ns(CLOCK_BOOTTIME);
 
     if (now_ns >= server->watchdog_ns) {
         (void)sd_notify(0, "WATCHDOG=1"); /* If this call keeps failing, systemd kills this process. */
@@ -786,7 +780,7 @@ static void wait_for_message_or_deadline(struct server *server)
         systemd_close(server->bus); /* systemd closes its connections on daemon-reexec. */
         server->bus = NULL;
     }
-    uint64_t now_ns = get_now_ns();
+    uint64_t now_ns = clock_ns(CLOCK_BOOTTIME);
     uint64_t due_ns = server->watchdog_ns;
     for (unsigned i = 0; i < server->n_units; i++) {
         const struct unit *unit = &server->units[i];
@@ -846,7 +840,8 @@ int main(int argc, char **argv)
         notify_watchdog_if_due(&server);
         send_unit_states_if_changed(&server);
         forget_finished_units(&server);
-        if (server.client < 0 && server.n_units == 0 && get_now_ns() >= server.refusal_pause_end_ns) {
+        if (server.client < 0 && server.n_units == 0 &&
+            clock_ns(CLOCK_BOOTTIME) >= server.refusal_pause_end_ns) {
             return 0;
         }
         wait_for_message_or_deadline(&server);

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "web/command_thread.h"
+#include "base/clock.h"
 #include "web/health.h"
 #include "web/vips.h"
 
@@ -39,10 +40,7 @@ struct command_thread
 
 uint64_t command_get_monotonic_time_us(void)
 {
-    struct timespec now = {.tv_sec = 0};
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+    return clock_ns(CLOCK_MONOTONIC) / 1000;
 }
 
 static const struct command *find_read_only_command(const char *name)

@@ -3,9 +3,9 @@
 #include "yaml_stream/stream.h"
 
 #include <string.h>
-#include <time.h>
 
 #include "base/base.h"
+#include "base/clock.h"
 
 /* libyaml can take quadratic time before it produces an event: with many directives, or with many words after
  * a long run of blanks. So once it has read QUIET_BYTES without an event, it gets its input in small pieces,
@@ -17,14 +17,6 @@
 #define QUIET_CPU_SAVED_MAX_NS 300000000
 
 #define DEFAULT_TAG_DIRECTIVES_N 2 /* libyaml defines "!" and "!!" by itself. */
-
-static uint64_t get_thread_cpu_ns(void)
-{
-    struct timespec used = {0};
-
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-    return (uint64_t)used.tv_sec * 1000000000 + (uint64_t)used.tv_nsec;
-}
 
 static enum yaml_fault yield_to_caller(const struct yaml_stream *stream)
 {
@@ -41,7 +33,7 @@ static enum yaml_fault check_progress(struct yaml_stream *stream)
     if (n_directives > DEFAULT_TAG_DIRECTIVES_N + YAML_TAG_DIRECTIVES_MAX) {
         return YAML_FAULT_TOO_MANY_TAGS;
     }
-    uint64_t used_ns = get_thread_cpu_ns();
+    uint64_t used_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
     if (stream->quiet_bytes < QUIET_BYTES || stream->quiet_deadline_ns > used_ns + QUIET_CPU_SAVED_MAX_NS) {
         stream->quiet_deadline_ns = used_ns + QUIET_CPU_SAVED_MAX_NS;
     } else if (used_ns > stream->quiet_deadline_ns) {

@@ -12,18 +12,6 @@
 #define READ_TRIES 4
 #define PPM 1000000
 
-uint64_t clock_ns(clockid_t id)
-{
-    struct timespec ts;
-    clock_gettime(id, &ts); /* these clocks are in every kernel that has the fence */
-    return (uint64_t)ts.tv_sec * 1000000000ull + (uint64_t)ts.tv_nsec;
-}
-
-uint64_t clock_ms(void)
-{
-    return clock_ns(CLOCK_MONOTONIC) / 1000000;
-}
-
 /* -EAGAIN: this process was interrupted between the clocks again and again. */
 static int read_pair(struct clock_pair *ret)
 {

@@ -14,8 +14,8 @@
  * which the drift that every lease allows for covers. */
 
 #include <sys/timex.h>
-#include <time.h>
 
+#include "base/clock.h"
 #include "ownership/core.h"
 
 #define CLOCK_STEADY_PPM 1000           /* MAXFREQ and MAX_TICKADJ of the kernel, 500 ppm each */
@@ -37,9 +37,6 @@ struct clock
     int64_t measured_ppm; /* of the last whole window */
     struct slew slew;     /* the last answer */
 };
-
-uint64_t clock_ns(clockid_t id);
-uint64_t clock_ms(void); /* CLOCK_MONOTONIC */
 
 /* The slew now; `clock` is zeros at first, and `now_ns` is the own clock. Asked again within CLOCK_LOOK_NS it answers what it answered. */
 void clock_look(struct clock *clock, uint64_t now_ns, struct slew *ret);

@@ -7,18 +7,13 @@
 #include <sys/resource.h>
 #include <time.h>
 
+#include "base/clock.h"
+
 #define REALTIME_PRIORITY 1
 
 static _Thread_local volatile int64_t stopped_ms; /* 0 = it did not have to */
 static bool was_raised;
 static bool returns; /* once ordinary, it can be a real-time process again */
-
-static int64_t now_ms(void)
-{
-    struct timespec now = {0};
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 /* Another policy, and whether children have it stays as it is. */
 static int set_policy(int policy, int priority)
@@ -74,7 +69,7 @@ static void on_busy(int signal)
     int error = errno;
     (void)signal;
     if (returns) {
-        stopped_ms = now_ms();
+        stopped_ms = (int64_t)clock_ms();
         (void)set_policy(SCHED_OTHER, 0);
     } else {
         rest_instead();
@@ -112,7 +107,7 @@ bool priority_was_raised(void)
 
 void priority_again(void)
 {
-    if (stopped_ms && now_ms() - stopped_ms >= PRIORITY_PAUSE_MS && limit_time(PRIORITY_BUSY_MS)) {
+    if (stopped_ms && (int64_t)clock_ms() - stopped_ms >= PRIORITY_PAUSE_MS && limit_time(PRIORITY_BUSY_MS)) {
         stopped_ms = 0;
         (void)set_policy(SCHED_RR, REALTIME_PRIORITY);
     }
@@ -159,9 +154,9 @@ void priority_leave(void)
 void priority_breathe(void)
 {
     static _Thread_local int64_t rested_ms;
-    if (now_ms() - rested_ms > PRIORITY_TURN_MS) {
+    if ((int64_t)clock_ms() - rested_ms > PRIORITY_TURN_MS) {
         struct timespec rest = {.tv_nsec = PRIORITY_TURN_MS * 1000000};
         (void)nanosleep(&rest, NULL);
-        rested_ms = now_ms();
+        rested_ms = (int64_t)clock_ms();
     }
 }

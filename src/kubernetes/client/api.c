@@ -113,7 +113,7 @@ const char *api_get_error(const struct api *api)
 
 bool api_is_paused(const struct api *api)
 {
-    return clock_now_ms() < api->paused_until_ms;
+    return clock_boot_ms() < api->paused_until_ms;
 }
 
 bool api_is_refusal(int status)
@@ -222,7 +222,7 @@ static void honour_retry_after(const struct transfer *transfer)
 
     curl_easy_getinfo(transfer->handle, CURLINFO_RETRY_AFTER, &seconds);
     if (seconds > 0) {
-        uint64_t until_ms = clock_now_ms() + (uint64_t)MIN(seconds, RETRY_AFTER_MAX_S) * 1000;
+        uint64_t until_ms = clock_boot_ms() + (uint64_t)MIN(seconds, RETRY_AFTER_MAX_S) * 1000;
         transfer->api->paused_until_ms = MAX(transfer->api->paused_until_ms, until_ms);
     }
 }

@@ -58,14 +58,14 @@ static bool post_unless_recent(struct events *events, const struct object *objec
     AUTO_FREE char *key = must_format("%s %s %" PRIx64, object->uid, reason, digest);
     struct posted_warning *posted = map_get(&events->warnings, key);
 
-    if (posted == NULL || clock_now_ms() >= posted->posted_ms + REPEAT_AFTER_MS) {
+    if (posted == NULL || clock_boot_ms() >= posted->posted_ms + REPEAT_AFTER_MS) {
         if (!post_event(events, object, type, reason, message)) {
             return false;
         }
         size_t key_size = strlen(key) + 1;
         posted = must_exist(calloc(1, sizeof *posted + key_size));
         memcpy(posted->key, key, key_size);
-        posted->posted_ms = clock_now_ms();
+        posted->posted_ms = clock_boot_ms();
         free(map_put(&events->warnings, key, posted));
     }
     posted->pass = events->pass;

@@ -29,7 +29,7 @@ bool lease_is_free(const struct lease *lease)
     if (json_get_text(spec, "holderIdentity")[0] == '\0') {
         return true;
     }
-    return clock_now_ms() >= lease->changed_ms + (uint64_t)duration_s * 1000;
+    return clock_boot_ms() >= lease->changed_ms + (uint64_t)duration_s * 1000;
 }
 
 bool lease_is_renewed_by_other(const struct lease *lease)
@@ -47,7 +47,7 @@ static void record_object(struct lease *lease, json_t *object)
 {
     if (!json_equal(json_object_get(object, "spec"), json_object_get(lease->object, "spec"))) {
         lease->has_seen_renewal = lease->object != NULL;
-        lease->changed_ms = clock_now_ms();
+        lease->changed_ms = clock_boot_ms();
     }
     json_decref(lease->object);
     lease->object = object;

@@ -38,12 +38,12 @@ static void back_off(struct source *source, const char *verb, const char *error)
     say("cannot %s the %ss, so nothing is changed: %s", verb, source->cache.kind->name, error);
     source_invalidate(source);
     source->n_failures++;
-    source->next_request_ms = clock_now_ms() + backoff_delay_ms(RETRIES, source->n_failures);
+    source->next_request_ms = clock_boot_ms() + backoff_delay_ms(RETRIES, source->n_failures);
 }
 
 static void collect_ended_watch(struct source *source)
 {
-    if (clock_now_ms() > source->watch_begun_ms + HEALTHY_WATCH_MS) {
+    if (clock_boot_ms() > source->watch_begun_ms + HEALTHY_WATCH_MS) {
         source->n_failures = 0;
     }
     switch (api_get_watch_state(source->watch)) {
@@ -62,7 +62,7 @@ static void collect_ended_watch(struct source *source)
 
 static void list_objects(struct source *source)
 {
-    uint64_t begun_ms = clock_now_ms();
+    uint64_t begun_ms = clock_boot_ms();
 
     if (!api_list(source->api, source->path, &source->cache)) {
         back_off(source, "list", api_get_error(source->api));
@@ -70,7 +70,7 @@ static void list_objects(struct source *source)
     }
     source->is_current = true;
     source->n_lists++;
-    source->listed_ms = clock_now_ms();
+    source->listed_ms = clock_boot_ms();
     source->list_duration_ms = source->listed_ms - begun_ms;
 }
 
@@ -79,10 +79,10 @@ void source_advance(struct source *source)
     if (source->watch != NULL) {
         collect_ended_watch(source);
     }
-    if (source->is_current && clock_now_ms() > source->listed_ms + LIST_INTERVAL_MS) {
+    if (source->is_current && clock_boot_ms() > source->listed_ms + LIST_INTERVAL_MS) {
         source_invalidate(source);
     }
-    if (source->watch != NULL || clock_now_ms() < source->next_request_ms || api_is_paused(source->api)) {
+    if (source->watch != NULL || clock_boot_ms() < source->next_request_ms || api_is_paused(source->api)) {
         return;
     }
     if (!source->is_current) {
@@ -90,6 +90,6 @@ void source_advance(struct source *source)
     }
     if (source->is_current) {
         source->watch = api_begin_watch(source->api, source->path, &source->cache);
-        source->watch_begun_ms = clock_now_ms();
+        source->watch_begun_ms = clock_boot_ms();
     }
 }

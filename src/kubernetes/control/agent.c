@@ -76,7 +76,7 @@ static void observe_daemon(struct agent *agent)
         agent->lacks_quorum = true;
         return;
     }
-    agent->quorum_ms = clock_now_ms();
+    agent->quorum_ms = clock_boot_ms();
     if (inspect_members(&agent->cluster, &is_confirmed) && is_confirmed) {
         free(agent->roster);
         agent->roster = roster_format(&agent->cluster);
@@ -85,7 +85,7 @@ static void observe_daemon(struct agent *agent)
 
 static bool has_recent_quorum(const struct agent *agent)
 {
-    return agent->roster != NULL && clock_now_ms() <= agent->quorum_ms + QUORUM_GRACE_MS;
+    return agent->roster != NULL && clock_boot_ms() <= agent->quorum_ms + QUORUM_GRACE_MS;
 }
 
 /* A node that was removed while it was off must not take over. */
@@ -102,7 +102,7 @@ static bool is_member_in_lease(const struct agent *agent)
  * a quorum may appear. */
 static void update_stand_in(struct agent *agent)
 {
-    uint64_t now_ms = clock_now_ms();
+    uint64_t now_ms = clock_boot_ms();
 
     if (has_recent_quorum(agent) || !agent->lacks_quorum) {
         agent->vacant_since_ms = 0;
@@ -122,7 +122,7 @@ static void record_vacancy(struct agent *agent, enum lease_outcome outcome)
     if (outcome != LEASE_NOT_HELD || !lease_is_free(&agent->lease)) {
         agent->vacant_since_ms = 0;
     } else if (agent->vacant_since_ms == 0) {
-        agent->vacant_since_ms = clock_now_ms();
+        agent->vacant_since_ms = clock_boot_ms();
     }
 }
 
@@ -173,14 +173,14 @@ static json_t *make_annotations(struct agent *agent)
 static void release_lease(struct agent *agent)
 {
     struct leadership *leadership = &agent->leadership;
-    uint64_t deadline_ms = clock_now_ms() + PASS_END_TIMEOUT_MS;
+    uint64_t deadline_ms = clock_boot_ms() + PASS_END_TIMEOUT_MS;
 
     leadership->acting_until_ms = 0;
     leadership->n_interruptions++;
     if (!agent->is_holder) {
         return;
     }
-    while (leadership->is_busy && clock_now_ms() < deadline_ms) {
+    while (leadership->is_busy && clock_boot_ms() < deadline_ms) {
         clock_sleep_ms(10);
     }
     if (!leadership->is_busy) {
@@ -202,7 +202,7 @@ static void update_lease(struct agent *agent)
         release_lease(agent);
     }
     AUTO_JSON json_t *annotations = may_hold_lease(agent) ? make_annotations(agent) : NULL;
-    uint64_t begun_ms = clock_now_ms();
+    uint64_t begun_ms = clock_boot_ms();
     enum lease_outcome outcome = lease_update(&agent->lease, annotations);
 
     leadership_write(leadership, leadership->recorded_document, DOCUMENT_DIGEST_SIZE,
@@ -225,7 +225,7 @@ static bool is_in_hurry(const struct agent *agent)
     bool is_starting = !agent->identity.is_enrolled || agent->roster == NULL;
 
     return agent->role != ROLE_CONTROLLER && is_starting &&
-           clock_now_ms() < agent->enrolled_ms + NEWCOMER_HURRY_MS;
+           clock_boot_ms() < agent->enrolled_ms + NEWCOMER_HURRY_MS;
 }
 
 static void advance(struct agent *agent)
@@ -239,7 +239,7 @@ static void advance(struct agent *agent)
                          agent->identity.enrolment.cluster.founder);
     }
     if (agent->identity.is_enrolled && agent->roster != NULL) {
-        agent->enrolled_ms = clock_now_ms();
+        agent->enrolled_ms = clock_boot_ms();
     }
     reporter_advance(&agent->reporter, &agent->identity);
     if (agent->role == ROLE_WAITING || agent->role == ROLE_RETIRED) {
@@ -247,7 +247,7 @@ static void advance(struct agent *agent)
         release_lease(agent);
         return;
     }
-    uint64_t now_ms = clock_now_ms();
+    uint64_t now_ms = clock_boot_ms();
     if (now_ms >= agent->next_lease_ms || agent->leadership.is_renewal_due) {
         agent->next_lease_ms = now_ms + (is_in_hurry(agent) ? NEWCOMER_INTERVAL_MS : LEASE_RENEWAL_MS);
         update_lease(agent);
@@ -274,7 +274,7 @@ int agent_run(void)
     agent.reporter = (struct reporter){.api = agent.api, .environment = &agent.environment};
     agent.enroller =
         (struct enroller){.api = agent.api, .environment = &agent.environment, .lease = &agent.lease};
-    agent.enrolled_ms = clock_now_ms();
+    agent.enrolled_ms = clock_boot_ms();
     if (!controller_start(&agent.environment, &agent.leadership)) {
         return EXIT_FAILURE;
     }

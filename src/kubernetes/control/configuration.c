@@ -63,13 +63,13 @@ static char *test_pool(void *ud, const struct pool *pool)
 static bool update_pools(struct configuration *configuration, const struct kube_settings *settings)
 {
     uint64_t digest = cluster_digest_text(settings->pools);
-    bool is_retry_due = configuration->pools.n_errors > 0 && clock_now_ms() >= configuration->pools_retry_ms;
+    bool is_retry_due = configuration->pools.n_errors > 0 && clock_boot_ms() >= configuration->pools_retry_ms;
     bool has_daemon_failed = false;
 
     if (digest != configuration->pools_digest || is_retry_due) {
         pools_update(&configuration->pools, settings->pools, test_pool, &has_daemon_failed);
         configuration->pools_digest = has_daemon_failed ? 0 : digest;
-        configuration->pools_retry_ms = clock_now_ms() + RETRY_MS;
+        configuration->pools_retry_ms = clock_boot_ms() + RETRY_MS;
     }
     return !has_daemon_failed;
 }
@@ -95,7 +95,7 @@ static bool apply_document(struct configuration *configuration, const struct kub
     AUTO_JSON json_t *args = make_apply(settings->document, settings->prunes);
     char message[DAEMON_MESSAGE_SIZE];
 
-    if (digest == configuration->refused_document && clock_now_ms() < configuration->document_retry_ms) {
+    if (digest == configuration->refused_document && clock_boot_ms() < configuration->document_retry_ms) {
         return false;
     }
     enum daemon_outcome outcome = daemon_change("apply", args, (struct vipd_options){0}, message);
@@ -103,7 +103,7 @@ static bool apply_document(struct configuration *configuration, const struct kub
         say("applied the cluster document");
     } else if (outcome != DAEMON_UNAVAILABLE) {
         configuration->refused_document = digest;
-        configuration->document_retry_ms = clock_now_ms() + RETRY_MS;
+        configuration->document_retry_ms = clock_boot_ms() + RETRY_MS;
         free(configuration->document_error);
         configuration->document_error = must_format("The value cluster is not applied: %s", message);
     }

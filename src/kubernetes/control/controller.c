@@ -148,7 +148,7 @@ static bool update_networks(struct controller *controller, uint64_t max_age_ms)
     FOR_FIRST(member, controller->cluster.members, controller->cluster.n_members) {
         digest += cluster_digest_text(member->name) * (member->is_running ? 1 : 3);
     }
-    bool is_recent = clock_now_ms() < controller->networks_ms + max_age_ms;
+    bool is_recent = clock_boot_ms() < controller->networks_ms + max_age_ms;
     if (digest == controller->members_digest && is_recent && controller->cluster.networks.n_prefixes > 0) {
         return true;
     }
@@ -157,7 +157,7 @@ static bool update_networks(struct controller *controller, uint64_t max_age_ms)
         return false;
     }
     controller->members_digest = digest;
-    controller->networks_ms = clock_now_ms();
+    controller->networks_ms = clock_boot_ms();
     return true;
 }
 
@@ -168,11 +168,11 @@ static bool wants_proxy_check(struct controller *controller)
     if (check != PROXY_CHECK_UNPASSED) {
         controller->unpassed_since_ms = 0;
     } else if (controller->unpassed_since_ms == 0) {
-        controller->unpassed_since_ms = clock_now_ms();
+        controller->unpassed_since_ms = clock_boot_ms();
     }
     if (check == PROXY_CHECK_PRESENT ||
         (check == PROXY_CHECK_UNPASSED &&
-         clock_now_ms() < controller->unpassed_since_ms + PROXY_CHECK_WAIT_MS)) {
+         clock_boot_ms() < controller->unpassed_since_ms + PROXY_CHECK_WAIT_MS)) {
         return true;
     }
     return cluster_wants_proxy_check(&controller->cluster, proxy_port_is_open());
@@ -189,7 +189,7 @@ static bool make_current_plan(struct controller *controller, struct plan_input *
     }
     input->may_have_other_branch = leadership_may_be_true(&controller->leadership->unconfirmed_takeover);
     input->has_kube_proxy = input->has_kube_proxy && wants_proxy_check(controller);
-    occupied_update(&controller->occupied, &controller->cluster, clock_now_ms());
+    occupied_update(&controller->occupied, &controller->cluster, clock_boot_ms());
     executor_recall_pools(&controller->executor, &controller->cluster);
     plan_make(input, ret);
     if (ret->n_new_vips == 0) {
@@ -208,14 +208,14 @@ static bool awaits_members(const struct controller *controller, const struct kub
                            size_t n_pods)
 {
     return !controller->environment->uses_host_daemon &&
-           clock_now_ms() < controller->term_begun_ms + MEMBERS_WAIT_MS &&
+           clock_boot_ms() < controller->term_begun_ms + MEMBERS_WAIT_MS &&
            membership_awaits_pods(pods, n_pods, &controller->cluster);
 }
 
 static enum execution update_vips(struct controller *controller, const struct kube_settings *settings,
                                   const struct kube_pod *const *pods, size_t n_pods, bool is_list_fresh)
 {
-    uint64_t begun_ms = clock_now_ms();
+    uint64_t begun_ms = clock_boot_ms();
     AUTO_FREE const struct kube_service **services =
         map_list_values(get_objects(controller, SOURCE_SERVICES));
     AUTO_FREE const struct kube_slice **slices = map_list_values(get_objects(controller, SOURCE_SLICES));
@@ -243,12 +243,12 @@ static enum execution update_vips(struct controller *controller, const struct ku
     controller->needs_fresh_list = plan.needs_fresh_list;
     leadership_set_metrics(controller->leadership, usage_format_metrics(input.pools, &plan));
 
-    uint64_t planning_ms = clock_now_ms() - begun_ms;
-    uint64_t deadline_ms = clock_now_ms() + MAX(EXECUTION_MIN_MS, EXECUTION_FACTOR * planning_ms);
+    uint64_t planning_ms = clock_boot_ms() - begun_ms;
+    uint64_t deadline_ms = clock_boot_ms() + MAX(EXECUTION_MIN_MS, EXECUTION_FACTOR * planning_ms);
     uint64_t n_vip_writes = controller->executor.n_vip_writes;
     enum execution execution = executor_run(&controller->executor, &input, &plan, deadline_ms);
     controller->awaits_probe = plan.awaits_probe || controller->executor.n_vip_writes != n_vip_writes;
-    controller->earliest_pass_ms = clock_now_ms() + MIN(REST_FACTOR * planning_ms, PASS_INTERVAL_MS);
+    controller->earliest_pass_ms = clock_boot_ms() + MIN(REST_FACTOR * planning_ms, PASS_INTERVAL_MS);
     plan_clear(&plan);
     return execution;
 }
@@ -324,7 +324,7 @@ static void run_pass_if_due(struct controller *controller)
     bool is_list_fresh = n_lists != controller->n_seen_lists;
     bool has_news = count_changes(controller) != controller->n_seen_changes;
 
-    if (clock_now_ms() < (has_news ? controller->earliest_pass_ms : controller->latest_pass_ms)) {
+    if (clock_boot_ms() < (has_news ? controller->earliest_pass_ms : controller->latest_pass_ms)) {
         return;
     }
     controller->n_seen_changes = count_changes(controller);
@@ -335,7 +335,7 @@ static void run_pass_if_due(struct controller *controller)
                                    : EXECUTION_INTERRUPTED;
     controller->leadership->is_busy = false;
 
-    uint64_t now_ms = clock_now_ms();
+    uint64_t now_ms = clock_boot_ms();
     switch (execution) {
     case EXECUTION_COMPLETE:
         events_end_pass(&controller->events);
@@ -361,7 +361,7 @@ static void request_list_if_needed(struct controller *controller)
     struct source *services = &controller->sources[SOURCE_SERVICES];
     uint64_t gap_ms = MAX(LIST_GAP_MIN_MS, REST_FACTOR * services->list_duration_ms);
 
-    if (controller->needs_fresh_list && clock_now_ms() >= services->listed_ms + gap_ms) {
+    if (controller->needs_fresh_list && clock_boot_ms() >= services->listed_ms + gap_ms) {
         controller->needs_fresh_list = false;
         source_invalidate(services);
     }
@@ -398,7 +398,7 @@ static void begin_term(struct controller *controller)
         "/apis/discovery.k8s.io/v1/endpointslices?labelSelector=%21service.kubernetes.io%2Fheadless&");
     source_init(&sources[SOURCE_SERVICES], controller->api, &KUBE_SERVICE, "/api/v1/services?");
     source_init(&sources[SOURCE_NODES], controller->api, &KUBE_NODE, "/api/v1/nodes?");
-    controller->term_begun_ms = clock_now_ms();
+    controller->term_begun_ms = clock_boot_ms();
     controller->unpassed_since_ms = 0;
     controller->n_seen_changes = 0;
     controller->n_seen_lists = 0;

@@ -71,9 +71,9 @@ static bool list_pods(struct attempt *attempt)
         return true;
     }
     if (enroller->dataless_since_ms == 0) {
-        enroller->dataless_since_ms = clock_now_ms();
+        enroller->dataless_since_ms = clock_boot_ms();
     }
-    attempt->input.dataless_ms = clock_now_ms() - enroller->dataless_since_ms;
+    attempt->input.dataless_ms = clock_boot_ms() - enroller->dataless_since_ms;
     return true;
 }
 

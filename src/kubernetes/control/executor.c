@@ -46,7 +46,7 @@ static bool may_act(struct run *run)
 
 static bool may_continue(struct run *run)
 {
-    if (run->state == EXECUTION_COMPLETE && clock_now_ms() >= run->deadline_ms) {
+    if (run->state == EXECUTION_COMPLETE && clock_boot_ms() >= run->deadline_ms) {
         run->state = EXECUTION_OUT_OF_TIME;
     }
     return may_act(run) && run->state == EXECUTION_COMPLETE;

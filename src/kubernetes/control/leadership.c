@@ -7,7 +7,7 @@
 
 bool leadership_is_acting(struct leadership *leadership)
 {
-    return clock_now_ms() < leadership->acting_until_ms;
+    return clock_boot_ms() < leadership->acting_until_ms;
 }
 
 void leadership_record_renewal(struct leadership *leadership, enum lease_outcome outcome, uint64_t begun_ms)

@@ -12,7 +12,7 @@ void members_track_pods(struct map *since, struct cluster *cluster, const struct
                         size_t n_pods)
 {
     struct map podless = {0};
-    uint64_t now_ms = clock_now_ms();
+    uint64_t now_ms = clock_boot_ms();
 
     FOR_FIRST(member, cluster->members, cluster->n_members) {
         if (membership_find_pod(pods, n_pods, member->name) != NULL) {

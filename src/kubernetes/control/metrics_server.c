@@ -34,7 +34,7 @@ struct server
 static bool await_input(int fd, uint64_t deadline_ms)
 {
     struct pollfd wanted = {.fd = fd, .events = POLLIN};
-    uint64_t now_ms = clock_now_ms();
+    uint64_t now_ms = clock_boot_ms();
 
     return now_ms < deadline_ms && poll(&wanted, 1, (int)(deadline_ms - now_ms)) > 0;
 }
@@ -96,7 +96,7 @@ static char *run_command(void)
     if (pid < 0) {
         return NULL;
     }
-    char *text = read_to_end(reader, clock_now_ms() + COMMAND_TIMEOUT_MS);
+    char *text = read_to_end(reader, clock_boot_ms() + COMMAND_TIMEOUT_MS);
     (void)kill(pid, SIGKILL); /* It has normally ended. */
     (void)waitpid(pid, NULL, 0);
     return text;
@@ -105,10 +105,10 @@ static char *run_command(void)
 /* Returns all metrics, or NULL. The caller frees them. */
 static char *collect_metrics(struct server *server)
 {
-    if (clock_now_ms() >= server->next_command_ms) {
+    if (clock_boot_ms() >= server->next_command_ms) {
         free(server->daemon_metrics);
         server->daemon_metrics = run_command();
-        server->next_command_ms = clock_now_ms() + CACHE_MS;
+        server->next_command_ms = clock_boot_ms() + CACHE_MS;
     }
     if (server->daemon_metrics == NULL) {
         return NULL;

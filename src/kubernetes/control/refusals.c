@@ -25,8 +25,8 @@ const struct refusal *refusals_find_pending(const struct map *refusals, const ch
 {
     const struct refusal *refusal = map_get(refusals, key);
 
-    return refusal != NULL && refusal->digest == digest && clock_now_ms() < refusal->retry_ms ? refusal
-                                                                                              : NULL;
+    return refusal != NULL && refusal->digest == digest && clock_boot_ms() < refusal->retry_ms ? refusal
+                                                                                               : NULL;
 }
 
 const struct refusal *refusals_record(struct map *refusals, const char *key, uint64_t digest,
@@ -38,7 +38,7 @@ const struct refusal *refusals_record(struct map *refusals, const char *key, uin
 
     *refusal = (struct refusal){.digest = digest,
                                 .count = count,
-                                .retry_ms = clock_now_ms() + backoff_delay_ms(RETRIES, count),
+                                .retry_ms = clock_boot_ms() + backoff_delay_ms(RETRIES, count),
                                 .message = must_copy(message),
                                 .key = must_copy(key)};
     free_refusal(map_put(refusals, key, refusal));
@@ -56,7 +56,7 @@ void refusals_expire(struct map *refusals)
     size_t n_refusals = refusals->n_entries;
 
     for (size_t i = 0; i < n_refusals; i++) {
-        if (clock_now_ms() > all[i]->retry_ms + EXPIRY_MS) {
+        if (clock_boot_ms() > all[i]->retry_ms + EXPIRY_MS) {
             refusals_forget(refusals, all[i]->key);
         }
     }

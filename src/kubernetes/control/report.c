@@ -58,7 +58,7 @@ void reporter_advance(struct reporter *reporter, const struct identity *identity
     AUTO_JSON json_t *patch = must_exist(make_patch(identity));
     AUTO_JSON json_t *json = NULL;
 
-    if (json_equal(patch, reporter->published) && clock_now_ms() < reporter->next_patch_ms) {
+    if (json_equal(patch, reporter->published) && clock_boot_ms() < reporter->next_patch_ms) {
         return;
     }
     AUTO_FREE char *path =
@@ -67,10 +67,10 @@ void reporter_advance(struct reporter *reporter, const struct identity *identity
     reporter->published = json_incref(patch);
     if (!api_is_success(api_call(reporter->api, "PATCH", path, patch, &json))) {
         say("cannot write this pod's annotations: %s", api_get_error(reporter->api));
-        reporter->next_patch_ms = clock_now_ms() + RETRY_MS;
+        reporter->next_patch_ms = clock_boot_ms() + RETRY_MS;
         return;
     }
-    reporter->next_patch_ms = clock_now_ms() + REPEAT_MS;
+    reporter->next_patch_ms = clock_boot_ms() + REPEAT_MS;
     struct kube_pod *pod = object_read(&KUBE_POD, json);
     if (pod != NULL && streq(pod->object.name, reporter->environment->pod)) {
         record_address(pod);

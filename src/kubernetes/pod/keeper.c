@@ -75,7 +75,7 @@ static void start_daemon_if_enrolled(struct keeper *keeper)
 
     if (node_is_daemon_listening()) {
         say("this host runs its own vipd, which the chart uses only with the value daemon: host");
-        service->program.next_start_ms = clock_now_ms() + LASTING_FAULT_DELAY_MS;
+        service->program.next_start_ms = clock_boot_ms() + LASTING_FAULT_DELAY_MS;
         return;
     }
     identity_read(&identity);
@@ -91,7 +91,7 @@ static void start_daemon_if_enrolled(struct keeper *keeper)
     }
     identity_read(&identity);
     if (identity.public_key[0] == '\0') {
-        service->program.next_start_ms = clock_now_ms() + LASTING_FAULT_DELAY_MS;
+        service->program.next_start_ms = clock_boot_ms() + LASTING_FAULT_DELAY_MS;
     }
     if (identity.is_enrolled && node_write_config(environment, &identity.enrolment)) {
         keeper->address = node_get_address(environment);
@@ -168,8 +168,8 @@ static void give_daemon_back(struct keeper *keeper)
     keeper->has_left_addresses = false;
     keeper->state = KEEPER_WAITING;
     keeper->n_failed_trials++;
-    keeper->next_lock_ms = clock_now_ms() + RETURN_DELAY_MS;
-    keeper->next_request_ms = clock_now_ms() + backoff_delay_ms(TRIALS, keeper->n_failed_trials);
+    keeper->next_lock_ms = clock_boot_ms() + RETURN_DELAY_MS;
+    keeper->next_request_ms = clock_boot_ms() + backoff_delay_ms(TRIALS, keeper->n_failed_trials);
 }
 
 static void on_released(struct keeper *keeper)
@@ -228,7 +228,7 @@ static void receive_from_other_pod(struct keeper *keeper)
 
 static void seek_lock(struct keeper *keeper)
 {
-    uint64_t now_ms = clock_now_ms();
+    uint64_t now_ms = clock_boot_ms();
 
     if (keeper->handover.peer_fd >= 0 || keeper->is_shutting_down || now_ms < keeper->next_lock_ms) {
         return;
@@ -252,9 +252,9 @@ static void advance_trial(struct keeper *keeper)
 
     if (keeper->service.is_ready && keeper->trial_end_ms == 0) {
         handover_report_start(&keeper->handover);
-        keeper->trial_end_ms = clock_now_ms() + TRIAL_MS;
+        keeper->trial_end_ms = clock_boot_ms() + TRIAL_MS;
     }
-    if (has_nothing_to_try || (keeper->trial_end_ms != 0 && clock_now_ms() >= keeper->trial_end_ms)) {
+    if (has_nothing_to_try || (keeper->trial_end_ms != 0 && clock_boot_ms() >= keeper->trial_end_ms)) {
         handover_disconnect(&keeper->handover);
         keeper->state = KEEPER_IN_CHARGE;
     }
@@ -304,7 +304,7 @@ static void record_daemon_exit(struct keeper *keeper, int wait_status)
         set_data_aside(keeper);
     } else if (is_fault_lasting) {
         descriptors_clear(&service->descriptors);
-        service->program.next_start_ms = clock_now_ms() + LASTING_FAULT_DELAY_MS;
+        service->program.next_start_ms = clock_boot_ms() + LASTING_FAULT_DELAY_MS;
     }
 }
 

@@ -80,7 +80,7 @@ static bool act_as_service_manager(const struct service_manager *manager)
 
 bool program_is_due(const struct program *program)
 {
-    return program->pid == 0 && clock_now_ms() >= program->next_start_ms;
+    return program->pid == 0 && clock_boot_ms() >= program->next_start_ms;
 }
 
 void program_start(struct program *program, const char *const argv[], const struct service_manager *manager)
@@ -90,7 +90,7 @@ void program_start(struct program *program, const char *const argv[], const stru
     if (pid == 0) {
         execute_in_child(argv, manager);
     }
-    program->started_ms = clock_now_ms();
+    program->started_ms = clock_boot_ms();
     if (pid < 0) {
         say("cannot start %s: %s", argv[0], strerror(errno));
         program_record_exit(program);
@@ -108,7 +108,7 @@ void program_signal(const struct program *program, int signal)
 
 void program_record_exit(struct program *program)
 {
-    uint64_t now_ms = clock_now_ms();
+    uint64_t now_ms = clock_boot_ms();
 
     if (program->pid != 0) {
         (void)kill(-program->pid, SIGKILL); /* Normally its process group is empty. */
@@ -129,9 +129,9 @@ const char *program_describe_end(int wait_status, char ret[PROGRAM_END_SIZE])
 /* Returns false if the output does not end in time. */
 static bool read_output(int fd, struct buffer *output)
 {
-    uint64_t deadline_ms = clock_now_ms() + RUN_TIMEOUT_MS;
+    uint64_t deadline_ms = clock_boot_ms() + RUN_TIMEOUT_MS;
 
-    for (uint64_t now_ms = clock_now_ms(); now_ms < deadline_ms; now_ms = clock_now_ms()) {
+    for (uint64_t now_ms = clock_boot_ms(); now_ms < deadline_ms; now_ms = clock_boot_ms()) {
         struct pollfd readable = {.fd = fd, .events = POLLIN};
         char bytes[256];
 

@@ -47,14 +47,14 @@ void service_start(struct daemon_service *service, uint64_t start_timeout_ms)
 
     service->is_data_refused = false;
     service->watchdog_ms = WATCHDOG_MS;
-    service->deadline_ms = clock_now_ms() + start_timeout_ms;
+    service->deadline_ms = clock_boot_ms() + start_timeout_ms;
     program_start(&service->program, argv, &manager);
 }
 
 static void begin_stop_timeout(struct daemon_service *service)
 {
     if (!service->is_stopping && !service->is_aborted) {
-        service->deadline_ms = clock_now_ms() + STOP_TIMEOUT_MS;
+        service->deadline_ms = clock_boot_ms() + STOP_TIMEOUT_MS;
     }
     service->is_stopping = true;
 }
@@ -126,9 +126,9 @@ static void update_deadline(struct daemon_service *service, const struct fd_mess
         return;
     }
     if (service->is_stopping || !service->is_ready) {
-        service->deadline_ms = MAX(service->deadline_ms, clock_now_ms() + extension_us / 1000);
+        service->deadline_ms = MAX(service->deadline_ms, clock_boot_ms() + extension_us / 1000);
     } else if (is_alive) {
-        service->deadline_ms = clock_now_ms() + service->watchdog_ms;
+        service->deadline_ms = clock_boot_ms() + service->watchdog_ms;
     }
 }
 
@@ -150,14 +150,14 @@ void service_receive(struct daemon_service *service)
 void service_enforce_deadline(struct daemon_service *service, uint64_t paused_ms)
 {
     service->deadline_ms += paused_ms;
-    if (service->program.pid == 0 || clock_now_ms() < service->deadline_ms) {
+    if (service->program.pid == 0 || clock_boot_ms() < service->deadline_ms) {
         return;
     }
     say("vipd hangs, so it is ended");
     program_signal(&service->program, service->is_aborted ? SIGKILL : SIGABRT);
     program_signal(&service->program, SIGCONT);
     service->is_aborted = true;
-    service->deadline_ms = clock_now_ms() + ABORT_TIMEOUT_MS;
+    service->deadline_ms = clock_boot_ms() + ABORT_TIMEOUT_MS;
 }
 
 bool service_record_exit(struct daemon_service *service, int wait_status)

@@ -53,7 +53,7 @@ static void begin_stop(struct supervisor *supervisor)
         return;
     }
     supervisor->is_stopping = true;
-    supervisor->controller_deadline_ms = clock_now_ms() + CONTROLLER_STOP_MS;
+    supervisor->controller_deadline_ms = clock_boot_ms() + CONTROLLER_STOP_MS;
     program_signal(&supervisor->controller, SIGTERM);
     keeper_shut_down(&supervisor->keeper);
 }
@@ -111,17 +111,17 @@ static uint64_t await_event(const struct supervisor *supervisor)
         {.fd = keeper->handover.listen_fd, .events = POLLIN},
         {.fd = keeper->handover.peer_fd, .events = POLLIN},
     };
-    uint64_t begun_ms = clock_now_ms();
+    uint64_t begun_ms = clock_boot_ms();
 
     (void)poll(fds, runs_daemon(supervisor) ? countof(fds) : 1, TICK_MS); /* Every source is read anyway. */
-    uint64_t waited_ms = clock_now_ms() - begun_ms;
+    uint64_t waited_ms = clock_boot_ms() - begun_ms;
     return waited_ms > PAUSE_MIN_MS ? waited_ms : 0;
 }
 
 static bool has_stopped(const struct supervisor *supervisor)
 {
     bool awaits_controller =
-        supervisor->controller.pid != 0 && clock_now_ms() < supervisor->controller_deadline_ms;
+        supervisor->controller.pid != 0 && clock_boot_ms() < supervisor->controller_deadline_ms;
 
     return keeper_has_stopped(&supervisor->keeper) && !awaits_controller;
 }

@@ -1,15 +1,9 @@
 #ifndef VIPD_KUBERNETES_SUPPORT_CLOCK_H
 #define VIPD_KUBERNETES_SUPPORT_CLOCK_H
 
-/* The clocks of the supervisor and the controller. */
+/* Adds to base/clock.h what only the supervisor and the controller need. */
 
-#include <stdint.h>
-
-/* Returns the milliseconds of a clock that never jumps, and that goes on while the host is suspended. */
-uint64_t clock_now_ms(void);
-
-/* Returns the Unix time in milliseconds. */
-int64_t clock_wall_ms(void);
+#include "base/clock.h"
 
 /* Sleeps for that long, or until a signal arrives. */
 void clock_sleep_ms(unsigned ms);

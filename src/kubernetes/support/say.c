@@ -19,7 +19,7 @@ static bool is_repetition(const char *line)
 {
     static _Thread_local struct recent_line recent[RECENT_LINES_N];
     uint64_t digest = fnv64_update(FNV64_OFFSET_BASIS, line, strlen(line));
-    uint64_t now_ms = clock_now_ms();
+    uint64_t now_ms = clock_boot_ms();
     struct recent_line *oldest = recent;
 
     FOR_ALL(entry, recent) {

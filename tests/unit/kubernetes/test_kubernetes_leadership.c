@@ -17,7 +17,7 @@ static void test_a_failed_renewal_ends_the_term_only_after_the_deadline(void **s
         {LEASE_UNKNOWN, false, false},
         {LEASE_NOT_HELD, true, false},
     };
-    const uint64_t later_ms = clock_now_ms() + UINT32_MAX;
+    const uint64_t later_ms = clock_boot_ms() + UINT32_MAX;
 
     FOR_ALL(row, ROWS) {
         struct leadership leadership = {.acting_until_ms = row->was_acting ? later_ms : 1};
