@@ -163,8 +163,6 @@ uint64_t plan_candidates(const struct plan *plan, int unit); /* nodes that it ma
 int plan_best(const struct plan *plan, int unit, uint64_t nodes); /* steps 5 to 7; SLOT_NONE of no nodes */
 
 /* plan_provider.c */
-/* Returns whether the program of `attach` has failed on the VIP's owner for good. */
-bool plan_has_attach_failed(const struct vip *vip);
 /* Returns whether the node, which may be SLOT_NONE, could hold the unit if drains did not count. */
 bool plan_can_fall_back_to(const struct plan *plan, int unit, int node);
 /* Returns the node to which the unit must return, or on which it must stay, after a move has failed; or SLOT_NONE. */

@@ -8,11 +8,6 @@
 #include "table/vip/fallback.h"
 #include "table/vip/provider.h"
 
-bool plan_has_attach_failed(const struct vip *vip)
-{
-    return vip->obstacles.refusal.kind == REFUSAL_ATTACH;
-}
-
 /* Returns whether a VIP that has returned to its previous node, because its move failed,
  * may try another node. */
 static bool may_try_another_node(const struct plan *plan, int unit, const struct vip *vip)
