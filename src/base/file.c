@@ -80,6 +80,30 @@ int file_write(int fd, const void *bytes, size_t len)
     return 0;
 }
 
+int file_replace(const char *path, const char *new_path, const void *bytes, size_t len,
+                 const char *synced_directory)
+{
+    AUTO_CLOSE int fd = open(new_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (fd < 0) {
+        return -errno;
+    }
+    int err = file_write(fd, bytes, len);
+    if (err != 0) {
+        return err;
+    }
+    if (synced_directory != nullptr && fsync(fd) < 0) {
+        return -errno;
+    }
+    if (rename(new_path, path) < 0) {
+        return -errno;
+    }
+    if (synced_directory == nullptr) {
+        return 0;
+    }
+    AUTO_CLOSE int directory = open(synced_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return directory < 0 || fsync(directory) < 0 ? -errno : 0;
+}
+
 const char *file_error(int error)
 {
     if (error == ENOLINK) {

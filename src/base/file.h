@@ -14,6 +14,11 @@ ssize_t file_read(const char *path, char *ret, size_t size);
 /* Writes all `len` bytes to `fd`, continuing after short writes and EINTR. Returns 0 or a negative errno. */
 int file_write(int fd, const void *bytes, size_t len);
 
+/* Replaces the file at `path` atomically, by writing and renaming `new_path`, whose mode is 0600. Unless
+ * `synced_directory` is NULL, the file and that directory are synced. Returns 0 or a negative errno. */
+[[nodiscard]] int file_replace(const char *path, const char *new_path, const void *bytes, size_t len,
+                               const char *synced_directory);
+
 /* Returns the message for a positive errno as strerror() does, but explains the ENOLINK of file_read() and
  * the errors of file_text_decode(). */
 const char *file_error(int error);

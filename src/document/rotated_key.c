@@ -4,7 +4,6 @@
 #include "document/rotated_key.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -13,7 +12,6 @@
 #include "base/data_files.h"
 #include "base/file.h"
 #include "base/fnv.h"
-#include "base/heap.h"
 #include "document/key_text.h"
 
 #define MARK_SIZE 64
@@ -103,20 +101,9 @@ static int replace_file(const struct config *config, const char *text)
     char new_path[PATH_MAX];
     char path[PATH_MAX];
 
-    AUTO_CLOSE int fd = open(format_path(config, DATA_FILE_UNFINISHED_KEY, new_path),
-                             O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0) {
-        return -errno;
-    }
-    int err = file_write(fd, text, strlen(text));
-    if (err != 0) {
-        return err;
-    }
-    if (fsync(fd) < 0 || rename(new_path, format_path(config, DATA_FILE_ROTATED_KEY, path)) < 0) {
-        return -errno;
-    }
-    AUTO_CLOSE int directory = open(config->data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    return directory < 0 || fsync(directory) < 0 ? -errno : 0;
+    format_path(config, DATA_FILE_ROTATED_KEY, path);
+    format_path(config, DATA_FILE_UNFINISHED_KEY, new_path);
+    return file_replace(path, new_path, text, strlen(text), config->data);
 }
 
 int rotated_key_store(const struct config *config, const struct config_keys *keys,

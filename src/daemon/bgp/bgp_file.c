@@ -4,7 +4,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -75,17 +74,7 @@ static int write_file(const struct bgp_file_job *job)
     if (err < 0) {
         return err;
     }
-    AUTO_CLOSE int fd = open(new_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0) {
-        return -errno;
-    }
-    if (write(fd, job->text, size) != (ssize_t)size) {
-        return -EIO;
-    }
-    if (rename(new_path, job->path) < 0) {
-        return -errno;
-    }
-    return 0;
+    return file_replace(job->path, new_path, job->text, size, nullptr);
 }
 
 /*

@@ -2,7 +2,6 @@
 
 #include "io/store/loose_file.h"
 
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +10,6 @@
 #include "base/base.h"
 #include "base/data_files.h"
 #include "base/file.h"
-#include "base/heap.h"
 
 /* The file keeps its old content if the new one cannot be written. */
 static void replace_file(const struct loose_file *file, const char *directory, const char *path)
@@ -19,11 +17,7 @@ static void replace_file(const struct loose_file *file, const char *directory, c
     char new_path[PATH_MAX];
 
     TEXT_PRINT(new_path, "%.*s/" DATA_FILE_UNFINISHED, PATH_MAX - NAME_MAX, directory);
-    AUTO_CLOSE int fd = open(new_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0) {
-        return;
-    }
-    if (file_write(fd, file->bytes, file->len) != 0 || rename(new_path, path) < 0) {
+    if (file_replace(path, new_path, file->bytes, file->len, nullptr) != 0) {
         (void)unlink(new_path); /* Otherwise the next write reuses the file. */
     }
 }

@@ -2,7 +2,6 @@
 
 #include "kubernetes/pod/files.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
 
 #include "base/file.h"
@@ -53,34 +52,13 @@ bool files_read_line(const char *path, char *ret, size_t size)
     return ret[0] != '\0';
 }
 
-static int sync_host_directory(void)
-{
-    AUTO_CLOSE int fd = open(HOST_DIRECTORY, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-    return fd < 0 || fsync(fd) < 0 ? -errno : 0;
-}
-
 static int replace_file(const char *path, const char *text)
 {
     bool is_on_host = strncmp(path, HOST_DIRECTORY, strlen(HOST_DIRECTORY)) == 0;
     AUTO_FREE char *temporary = must_format("%s.new", path);
     AUTO_FREE char *line = must_format("%s\n", text);
-    AUTO_CLOSE int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
 
-    if (fd < 0) {
-        return -errno;
-    }
-    int err = file_write(fd, line, strlen(line));
-    if (err != 0) {
-        return err;
-    }
-    if (is_on_host && fsync(fd) < 0) {
-        return -errno;
-    }
-    if (rename(temporary, path) < 0) {
-        return -errno;
-    }
-    return is_on_host ? sync_host_directory() : 0;
+    return file_replace(path, temporary, line, strlen(line), is_on_host ? HOST_DIRECTORY : nullptr);
 }
 
 bool files_write(const char *path, const char *text)

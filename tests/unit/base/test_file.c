@@ -1,4 +1,4 @@
-/* Tests reading of files and FIFOs with base/file.c and base/file_text.c. */
+/* Tests the reading of files and FIFOs, and the replacing of files, with base/file.c and base/file_text.c. */
 
 #include <errno.h>
 #include <fcntl.h>
@@ -59,6 +59,24 @@ static void test_devices_are_read_and_directories_or_missing_files_fail(void **s
     assert_int_equal(file_read("/dev/zero", text, sizeof text), sizeof text);
     assert_int_equal(file_read(folder, text, sizeof text), -EISDIR);
     assert_int_equal(file_read("/nonexistent", text, sizeof text), -ENOENT);
+}
+
+static void test_file_keeps_its_content_unless_the_new_one_is_written(void **state)
+{
+    char path[64];
+    char new_path[64];
+    char text[8] = "";
+
+    snprintf(path, sizeof path, "%s/replaced", folder);
+    snprintf(new_path, sizeof new_path, "%s/unfinished", folder);
+    assert_int_equal(file_replace(path, new_path, "first", 5, nullptr), 0);
+    assert_int_equal(file_replace(path, new_path, "two", 3, folder), 0);
+    assert_int_equal(symlink(path, new_path), 0);
+    assert_int_equal(file_replace(path, new_path, "third", 5, folder), -ELOOP);
+    assert_int_equal(file_read(path, text, sizeof text), 3);
+    assert_string_equal(text, "two");
+    assert_int_equal(unlink(new_path), 0);
+    assert_int_equal(unlink(path), 0);
 }
 
 static int create_folder_with_fifo(void **state)
@@ -157,6 +175,7 @@ int main(void)
         cmocka_unit_test(test_devices_are_read_and_directories_or_missing_files_fail),
         cmocka_unit_test(test_utf16_is_decoded_only_if_it_is_valid_and_has_its_mark),
         cmocka_unit_test(test_text_file_in_any_supported_encoding_becomes_utf8),
+        cmocka_unit_test(test_file_keeps_its_content_unless_the_new_one_is_written),
     };
 
     return cmocka_run_group_tests(tests, create_folder_with_fifo, remove_folder_with_fifo);
