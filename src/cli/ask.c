@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "cli/commands/port_warnings.h"
 #include "cli/output/phrases.h"
 
 #define BUSY_MS 20 /* from one try to connect to the next */
@@ -309,27 +308,29 @@ static void tell_time(struct cli *cli, const char *op, const struct vipd_value *
     }
 }
 
-int cli_change(struct cli *cli, const char *op, struct vipd_args *args, const char *subject, const char *done)
+static int change_and_warn(struct cli *cli, const char *op, struct vipd_args *args, const char *subject,
+                           const char *done, change_warner *warn)
 {
-    bool changes_service = streq(op, "service.add") || streq(op, "service.set");
     AUTO_REPLY struct vipd_reply *reply = NULL;
     int r = cli_call(cli, op, args, &reply);
     if (r != 0) {
         return r;
-    }
-    if (changes_service) {
-        port_warn_of_service_list(cli);
     }
     if (is_json(cli)) {
         print_answer(cli, reply);
     } else {
         cli_changed(cli, reply, subject, done);
         tell_time(cli, op, vipd_reply_result(reply));
-        if (!cli->options.dry_run && changes_service) {
-            service_warn_after_change(cli, reply);
-        }
+    }
+    if (warn != nullptr) {
+        warn(cli, reply);
     }
     return 0;
+}
+
+int cli_change(struct cli *cli, const char *op, struct vipd_args *args, const char *subject, const char *done)
+{
+    return change_and_warn(cli, op, args, subject, done, nullptr);
 }
 
 /* The items of an array that each reply has, one after the other. */
@@ -403,11 +404,12 @@ int cli_know_all(struct cli *cli, const char *op)
     return 0;
 }
 
-int cli_define(struct cli *cli, const char *op, const char *kind, struct vipd_args *args, const char *key, struct vipd_value *set, const char *done)
+int cli_define(struct cli *cli, const char *op, const char *kind, struct vipd_args *args, const char *key, struct vipd_value *set, const char *done,
+               change_warner *warn)
 {
     args_text(args, "rename", arguments_option(cli, "name"));
     args_put(args, key, set);
-    return cli_change(cli, op, args, FORMAT_TEMP("%s %s", kind, cli->args[0]), done);
+    return change_and_warn(cli, op, args, FORMAT_TEMP("%s %s", kind, cli->args[0]), done, warn);
 }
 
 /* Deletes the named objects one by one, and stores one reply for each in `replies`. Returns 0 or an exit code. */

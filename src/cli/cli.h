@@ -256,8 +256,11 @@ int cli_failed(struct cli *cli, int error, struct vipd_reply *reply);
 int cli_show(struct cli *cli, const char *op, struct vipd_args *args, void (*show)(struct cli *cli, const struct vipd_value *result));
 /* Likewise a change: "subject: done", or "done" alone without a subject; the sentence below with --dry-run. */
 int cli_change(struct cli *cli, const char *op, struct vipd_args *args, const char *subject, const char *done);
-/* What the first word names, a "service", gets what is in `set`, which the request has as `key`, and --name as its new name. */
-int cli_define(struct cli *cli, const char *op, const char *kind, struct vipd_args *args, const char *key, struct vipd_value *set, const char *done);
+/* Prints the warnings that follow a successful change of one kind of object. */
+typedef void change_warner(struct cli *cli, const struct vipd_reply *changed);
+/* What the first word names, a "service", gets what is in `set`, which the request has as `key`, and --name as its new name. `warn` may be nullptr. */
+int cli_define(struct cli *cli, const char *op, const char *kind, struct vipd_args *args, const char *key, struct vipd_value *set, const char *done,
+               change_warner *warn);
 /* Deletes each that is named; `show` is the operation that knows them. In JSON several are one object; where a later one is refused, the
  * refusal is. */
 int cli_delete(struct cli *cli, const char *op, const char *kind, const char *show);
@@ -282,7 +285,7 @@ void show_effects(struct cli *cli, const struct vipd_value *result); /* these, a
 void show_dry_run(struct cli *cli, const struct vipd_value *result);
 /* run_service.c: returns the arguments of a "wait" request for the change at log index `index`. `backend` may be NULL. */
 struct vipd_args *service_build_wait_args(const char *service, const char *backend, const char *until, uint64_t index);
-/* service_warnings.c: warns of a range without --sticky, and of the backends that are known to fail their check. */
+/* service_warnings.c: warns of an ambiguous list of ports, of a range without --sticky, and of the backends that are known to fail their check. */
 void service_warn_after_change(struct cli *cli, const struct vipd_reply *changed);
 /* With --wait, warns of the unusable backends of the services that `changes`, the rows of an applied document, add or change. */
 void service_warn_after_document(struct cli *cli, const struct vipd_value *changes);

@@ -419,9 +419,14 @@ static bool describe_failed_move(const struct api_view *view, int slot, uint64_t
     const struct table *table = view->table;
     const struct vip *vip = &table->vips[slot];
     bool has_moved_on = vip->reason == REASON_HEALTH && vip->cause.kind == CONDITION_CLIENTS_UNANSWERED && vip->prev != SLOT_NONE;
-    int target = has_moved_on ? vip->prev : vip->owner, other = has_moved_on ? vip->owner : port_moves_get_origin(vip);
+    int target = vip->owner;
+    int other = port_moves_get_origin(vip);
     char failure[256];
 
+    if (has_moved_on) {
+        target = vip->prev;
+        other = vip->owner;
+    }
     if (vip->moved < index || other == SLOT_NONE || trial_awaits_clients(view->core, slot) || !core_vip_settled(view->core, slot, view->now)) {
         return false;
     }

@@ -33,7 +33,7 @@ static int define(struct cli *cli, const char *op, const char *done)
     struct vipd_value *check = vipd_new_map(args);
 
     attribute_options_put(cli, args, check, vipd_check_attribute);
-    int r = cli_define(cli, op, "check", args, "check", check, done);
+    int r = cli_define(cli, op, "check", args, "check", check, done, nullptr);
     tell_timeout(cli);
     return r;
 }

@@ -84,7 +84,7 @@ static int send_notification_definition(struct cli *cli, const char *op, const c
     if (cli->n_args > 1) {
         vipd_put(args, attributes, guess_destination_type(cli->args[1]), vipd_new_text(args, cli->args[1]));
     }
-    return cli_define(cli, op, "notification", args, "set", attributes, success_message);
+    return cli_define(cli, op, "notification", args, "set", attributes, success_message, nullptr);
 }
 
 int run_notify_add(struct cli *cli)

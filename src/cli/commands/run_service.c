@@ -27,7 +27,8 @@ static int send_service_definition(struct cli *cli, const char *op, const char *
 
     attribute_options_put(cli, args, attributes, vipd_service_attribute);
     args_put_lists(cli, args, vipd_args_root(args), BACKEND_EDIT_KEYS, countof(BACKEND_EDIT_KEYS));
-    return cli_define(cli, op, "service", args, "set", attributes, success_message);
+    return cli_define(cli, op, "service", args, "set", attributes, success_message,
+                      service_warn_after_change);
 }
 
 int run_service_add(struct cli *cli)

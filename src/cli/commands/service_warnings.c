@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/commands/port_warnings.h"
 
 #define FIRST_CHECK_TIMEOUT_MS 5000u /* time to wait for the first result of a new health check program */
 #define WARNED_SERVICES_MAX 5
@@ -106,6 +107,10 @@ static void suggest_sticky_for_range(struct cli *cli, const struct vipd_value *s
 void service_warn_after_change(struct cli *cli, const struct vipd_reply *changed)
 {
     fflush(cli->out);
+    port_warn_of_service_list(cli);
+    if (is_json(cli) || cli->options.dry_run) {
+        return;
+    }
     suggest_sticky_for_range(cli, vipd_get(vipd_reply_result(changed), "service"));
     if (cli->options.wait) {
         warn_about_unusable_backends(vipd_get(vipd_reply_result(changed), "service"), "");
