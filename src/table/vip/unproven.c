@@ -2,7 +2,19 @@
 
 #include "table/vip/unproven.h"
 
+#include "table/service/service_pool.h"
 #include "table/vip/readiness.h"
+
+static bool has_working_service(const struct table *table, const struct vip *vip)
+{
+    const struct service *service = table_service_of_vip(table, (int)(vip - table->vips));
+
+    if (service == nullptr) {
+        return false;
+    }
+    const struct service_health health = {.failing = service_get_recorded_failures(service)};
+    return !service_all_backends_failed(service, &health, vip->address.addr.family);
+}
 
 static bool are_clients_answered(const struct table *table, const struct vip *vip)
 {
@@ -18,14 +30,14 @@ static bool are_clients_answered(const struct table *table, const struct vip *vi
         }
         works |= state == PORT_WORKS;
     }
-    return works;
+    return works || has_working_service(table, vip);
 }
 
 uint64_t unproven_get_ignored_checks(const struct table *table, const struct vip *vip)
 {
     uint64_t checks = 0;
 
-    if (vip->owner == SLOT_NONE || table->learnt_ports.n == 0) {
+    if (vip->owner == SLOT_NONE || (table->learnt_ports.n == 0 && table->services_end == 0)) {
         return 0;
     }
     FOR_BITS(slot, table_checks_of(table, vip)) {

@@ -6,8 +6,8 @@
 
 #include "table/table.h"
 
-/* Returns the VIP's checks that have never passed, if the ports that clients use work on its owner. Their
- * failure then neither releases the VIP nor counts as an outage. */
+/* Returns the VIP's checks that have never passed, if the ports that clients use work on its owner, or its
+ * service does. Their failure then neither releases the VIP nor counts as an outage. */
 uint64_t unproven_get_ignored_checks(const struct table *table, const struct vip *vip);
 
 #endif
