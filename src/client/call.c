@@ -137,10 +137,17 @@ static int call(struct vipd_client *client, const char *op, const struct vipd_ar
     bool is_quick = only_reads(op) && strcmp(op, "diff") != 0; /* Documents are parsed one after the other. */
     request.timeout_ms = patient || !is_quick ? timeout_ms - timeout_ms / 8 : VIPD_RETRY_MS;
     r = ask(&asking, &request);
-    if (r == 0 && options->wait && !options->dry_run && reply->reply.code == CONTROL_DONE) {
-        r = wait_until_real(&asking, timeout_ms, options->timeout_ms == 0);
+    if (r != 0 || options->dry_run || reply->reply.code != CONTROL_DONE) {
+        return r;
     }
-    return r;
+    if (options->wait) {
+        return wait_until_real(&asking, timeout_ms, options->timeout_ms == 0);
+    }
+    if (options->timeout_ms == 0) {
+        timeout_ms = VIPD_WAIT_TIMEOUT_MS;
+        asking.deadline_ms = now_ms + timeout_ms;
+    }
+    return wait_if_guarded(&asking, timeout_ms);
 }
 
 static struct vipd_reply *reply_new(void)

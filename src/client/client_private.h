@@ -75,4 +75,7 @@ void ask_say(struct vipd_reply *reply, enum error_cause cause, const char *hint,
 /* Follows a change that was committed, by what its reply names, and completes that reply. */
 [[nodiscard]] int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_timeout);
 
+/* If the cluster may undo the change, waits until it is seen to work or is undone, and completes the reply. */
+[[nodiscard]] int wait_if_guarded(struct asking *asking, uint32_t timeout_ms);
+
 #endif

@@ -144,19 +144,15 @@ void vipd_client_on_wait(struct vipd_client *client, void (*function)(void *ud, 
     client->on_wait_ud = ud;
 }
 
-int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_timeout)
+static int wait_for(struct asking *asking, const struct value *named, uint32_t timeout_ms, bool is_default_timeout)
 {
     struct vipd_reply *reply = asking->reply;
-    const struct value *named = value_get(reply->reply.result, "wait");
     bool changed = value_get_bool(reply->reply.result, "changed", true);
     uint64_t index = reply->reply.index;
     char why[400] = "the daemon did not answer";
     char hint[400] = "";
     bool told = false; /* `why` is what a node that knows has said */
 
-    if (named == NULL) {
-        return 0;
-    }
     const struct value *args = wait_args(reply, named);
     while (!value_failed(&reply->arena)) {
         struct vipd_reply turn = { .reply = { .code = CONTROL_FAILED } };
@@ -203,4 +199,21 @@ int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_
         exchange_pause(ASK_PAUSE_MS); /* an answerer that is settled at once never, or a refusal at once, must not spin */
     }
     return -ENOMEM;
+}
+
+int wait_until_real(struct asking *asking, uint32_t timeout_ms, bool is_default_timeout)
+{
+    const struct value *named = value_get(asking->reply->reply.result, "wait");
+
+    return named != NULL ? wait_for(asking, named, timeout_ms, is_default_timeout) : 0;
+}
+
+int wait_if_guarded(struct asking *asking, uint32_t timeout_ms)
+{
+    struct vipd_reply *reply = asking->reply;
+
+    if (!value_get_bool(value_get(reply->reply.result, "wait"), "guarded", false)) {
+        return 0;
+    }
+    return wait_for(asking, value_row(&reply->arena, "until %s, guarded %d", "guard", true), timeout_ms, false);
 }

@@ -16,8 +16,8 @@ void last_apply_record(const struct apply *apply, uint64_t previous)
     const struct apply_command *document = &apply->command->apply;
     struct last_apply *last = &apply->table->last_apply;
 
-    /* A command for many VIPs has no source. */
-    if (apply->command->format < UNDO_FORMAT || document->source[0] == '\0') {
+    /* Only a document has a source. Other commands leave a record only if they are guarded. */
+    if (apply->command->format < UNDO_FORMAT || (document->source[0] == '\0' && !document->is_watched)) {
         return;
     }
     if (!document->is_rollback) {

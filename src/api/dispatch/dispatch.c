@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "api/api.h"
+#include "api/dispatch/document.h"
 #include "api/dispatch/operation.h"
 #include "api/dispatch/watched.h"
 #include "api/document/document.h"
@@ -155,10 +156,10 @@ static struct api_note *open_note(const struct api_call *call)
     return note;
 }
 
-/* Saves what must stay served: for the client's wait, and with --undo also in the command. */
-static void save_watched(const struct api_call *call, struct command *command)
+/* Saves what must stay served: for the client's wait, and also in the command if the cluster may undo it. */
+static void save_watched(const struct api_call *call, struct command *command, bool is_guarded)
 {
-    bool wants_undo = api_wants_undo(call->request);
+    bool wants_undo = is_guarded || api_wants_undo(call->request);
     struct watched watched;
 
     if (call->view->note == NULL || !api_choose_watched(call, command, wants_undo, &watched)) {
@@ -169,6 +170,9 @@ static void save_watched(const struct api_call *call, struct command *command)
     if (command->type == COMMAND_APPLY && command->apply.kept_size != 0) {
         value_put_uint(note->arena, note->wait, "previous", call->table->revision);
     }
+    if (is_guarded) {
+        value_put_bool(note->arena, note->wait, "guarded", true);
+    }
     if (wants_undo) {
         api_watch_busy_services(call, &command->apply, &watched);
         command->apply.is_watched = true;
@@ -178,12 +182,13 @@ static void save_watched(const struct api_call *call, struct command *command)
 
 /* Reviews the request's command, and saves the warnings for the reply. Returns false after rejecting the
  * request. */
-static bool review_command(const struct api_call *call, const struct command *command)
+static bool review_command(const struct api_call *call, const struct command *command, bool *ret_is_guarded)
 {
     struct api_note *note = call->view->note;
     struct value_arena *arena = note != NULL ? note->arena : call->arena;
     struct value *warnings = value_array(arena);
-    struct change change = {.command = command, .is_forced = call->request->force};
+    struct change change = {
+        .command = command, .is_forced = call->request->force, .ret_is_guarded = ret_is_guarded};
 
     if (note != NULL) {
         change.document = note->document;
@@ -223,10 +228,15 @@ static bool translate_request(const struct api_call *call, struct command *comma
         api_outcome(call->view, call->request, &unchanged, call->arena, call->reply);
         return false;
     }
-    if (!review_command(call, command)) {
+    bool is_guarded = false;
+    if (!review_command(call, command, &is_guarded)) {
         return false;
     }
-    save_watched(call, command);
+    if (is_guarded && command->type == COMMAND_SERVICE_SET &&
+        !api_make_service_change_undoable(call, command)) {
+        return false;
+    }
+    save_watched(call, command, is_guarded);
     return true;
 }
 

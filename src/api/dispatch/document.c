@@ -21,6 +21,7 @@
 #include "document/cluster_document.h"
 #include "document/cluster_warning.h"
 #include "document/deflated.h"
+#include "table/object_command.h"
 #include "wire/command.h"
 #include "wire/value.h"
 
@@ -96,6 +97,20 @@ static bool keep(const struct api_call *call, struct command *command)
 
 #define NOT_KEPT "the current document is too large to keep, so this apply could not be rolled back"
 #define NOT_KEPT_HINT "save it to a file with vipctl export --state, then use --force to apply anyway"
+
+bool api_make_service_change_undoable(const struct api_call *call, struct command *command)
+{
+    const struct service service = command->service.spec; /* The new command overwrites the old one. */
+    const struct object_change change = {.kind = OBJECT_SERVICE, .name = service.name, .spec = &service};
+
+    object_command_write_as_list(command, call->table, &change, call->scratch->document.sections[OBJECT_SERVICE].changes);
+    if (!keep(call, command)) {
+        api_reject(call, ERROR_NO_ROLLBACK, "use --force to make the change anyway",
+                   "the current document is too large to keep, so this change could not be undone");
+        return false;
+    }
+    return true;
+}
 
 /* Builds and reviews the command that an apply would propose. With `is_lenient`, nothing is refused for being unsafe. Returns false after
  * rejecting the request. */

@@ -12,4 +12,8 @@ struct value *api_diff_document(const struct api_call *call);
 /* Translates "apply" or "rollback" into `command`. Returns false after rejecting the request. */
 bool api_apply_document(const struct api_call *call, struct command *command);
 
+/* Replaces a COMMAND_SERVICE_SET by a COMMAND_APPLY, which keeps the present document for a rollback. Returns
+ * false after rejecting the request. */
+[[nodiscard]] bool api_make_service_change_undoable(const struct api_call *call, struct command *command);
+
 #endif

@@ -73,7 +73,8 @@ static struct value *wait_for(const struct api_call *call, const struct outcome 
     struct value *saved = call->view->note != NULL ? call->view->note->wait : NULL;
 
     if (!api_has_document(call->request->op)) {
-        return value_fill(call->arena, api_make_wait_args(call->arena, call->request), "watched %p?", value_get(saved, "watched"));
+        return value_fill(call->arena, api_make_wait_args(call->arena, call->request), "watched %p?, guarded %d?", value_get(saved, "watched"),
+                          value_get_bool(saved, "guarded", false));
     }
     /* A request that was done before is not judged again, so what it changed is not known any more: all VIPs. */
     struct value *wait = saved != NULL ? saved : value_map(call->arena);

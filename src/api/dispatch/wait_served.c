@@ -34,14 +34,21 @@ static struct served_wait report_finished_undo(const struct api_call *call, cons
 
     if (harm.level != HARM_NONE) {
         wait.hint = api_format(call, "%s, but %s", wait.hint, harm.why);
+    } else {
+        wait.hint = api_format(call, "%s; to keep such a change, use --force, without --undo", wait.hint);
     }
     return wait;
 }
 
-static struct served_wait report_open_undo(const struct api_call *call, const struct last_apply *last)
+/* Only `--undo` awaits the end of the watch. Another client goes on as soon as its change is seen to work. */
+static struct served_wait report_open_undo(const struct api_call *call, const struct last_apply *last,
+                                           bool awaits_verdict)
 {
     const struct harm harm = api_find_harm(call, &last->watched, last->revision);
 
+    if (!awaits_verdict && last->state == UNDO_WATCHING && harm.level == HARM_NONE) {
+        return (struct served_wait){.cause = WAIT_CAUSE_NONE};
+    }
     return (struct served_wait){
         .cause = WAIT_CAUSE_WATCHING,
         .why = harm.level != HARM_NONE ? harm.why : "the cluster is still watching the change",
@@ -53,7 +60,7 @@ struct served_wait api_judge_served_wait(const struct api_call *call, const stru
 {
     const struct last_apply *last = &call->table->last_apply;
     uint64_t index = value_get_uint(args, "index", 0);
-    uint64_t undoable = value_get_uint(args, "undo", 0);
+    uint64_t undoable = value_get_uint(args, "undo", value_get_bool(args, "guarded", false) ? index : 0);
     struct watched watched;
 
     if (call->view->local || call->table->applied < index) {
@@ -64,7 +71,7 @@ struct served_wait api_judge_served_wait(const struct api_call *call, const stru
             return report_finished_undo(call, last);
         }
         if (last_apply_is_open(call->table)) {
-            return report_open_undo(call, last);
+            return report_open_undo(call, last, value_get(args, "undo") != NULL);
         }
         if (last->state == UNDO_FAILED) {
             return (struct served_wait){

@@ -77,8 +77,12 @@ static struct harm judge_faulty_vip(const struct api_call *call, int slot, enum 
     if (fault.kind == CONDITION_BACKENDS_FAIL || fault.kind == CONDITION_BACKENDS_DRAINED) {
         return judge_checks_of_holder(call, slot);
     }
-    return make_vip_harm(call, slot, fault.kind == CONDITION_UNITS_STARTING ? HARM_UNKNOWN : level,
-                         api_describe_condition(call, &fault, VIEW_SERVING));
+    if (fault.kind == CONDITION_UNITS_STARTING) {
+        level = HARM_UNKNOWN;
+    } else if (fault.kind == CONDITION_BACKENDS_SILENT) {
+        level = MAX(level, HARM_LIKELY);
+    }
+    return make_vip_harm(call, slot, level, api_describe_condition(call, &fault, VIEW_SERVING));
 }
 
 static bool fails_unproven_check(const struct table *table, int slot)
@@ -183,6 +187,16 @@ static struct harm judge_service(const struct api_call *call, int slot)
     return worst;
 }
 
+static bool has_enabled_vip(const struct table *table, int service)
+{
+    FOR_FIRST(vip, table->services[service].vips, table->services[service].n_vips) {
+        if (table->vips[*vip].settings.enabled) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct harm judge_clients(const struct api_call *call, int slot)
 {
     const struct service *service = &call->table->services[slot];
@@ -195,7 +209,7 @@ static struct harm judge_clients(const struct api_call *call, int slot)
             return (struct harm){.level = HARM_NONE};
         }
     }
-    return (struct harm){HARM_SUSPECTED, service->name,
+    return (struct harm){HARM_NO_CLIENTS, service->name,
                          api_format(call, "most clients of service %s no longer get through", service->name)};
 }
 
@@ -235,7 +249,8 @@ struct harm api_find_harm(const struct api_call *call, const struct watched *wat
         }
     }
     for (int slot = 0; slot < call->table->services_end; slot++) {
-        if (bitset_test(watched->busy, slot)) {
+        if (bitset_test(watched->busy, slot) && worst.level < HARM_SUSPECTED &&
+            has_enabled_vip(call->table, slot)) {
             keep_worse(&worst, judge_clients(call, slot));
         }
     }
@@ -364,16 +379,6 @@ static void find_affected(const struct table *table, const struct command *comma
     }
 }
 
-static bool has_enabled_vip(const struct table *table, int service)
-{
-    FOR_FIRST(vip, table->services[service].vips, table->services[service].n_vips) {
-        if (table->vips[*vip].settings.enabled) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool api_choose_watched(const struct api_call *call, const struct command *command, bool includes_unknown,
                         struct watched *ret)
 {
@@ -424,8 +429,7 @@ void api_watch_busy_services(const struct api_call *call, const struct apply_com
             is_reached_alike(&call->table->services[slot], &item->spec.service)) {
             continue;
         }
-        const struct api_service_report *report = api_get_primary_service_report(call, slot);
-        if (report != NULL && report->is_busy) {
+        if (api_is_service_busy(call, slot)) {
             bitset_assign(watched->busy, slot, true);
             watched->n_busy_words = countof(watched->busy);
         }

@@ -10,9 +10,10 @@
 enum harm_level
 {
     HARM_NONE,
-    HARM_UNKNOWN,   /* A move, a start or the first run of a check has not ended. */
-    HARM_SUSPECTED, /* Clients are not served, but a failover or the next run of a check may mend that. */
-    HARM_LIKELY,    /* All backends or a changed check have failed, which no failover mends. */
+    HARM_UNKNOWN,    /* A move, a start or the first run of a check has not ended. */
+    HARM_SUSPECTED,  /* Clients are not served, but a failover or the next run of a check may mend that. */
+    HARM_NO_CLIENTS, /* Everything seems to work, but the clients have stopped coming. */
+    HARM_LIKELY,     /* All backends or a changed check have failed, which no failover mends. */
     HARM_CERTAIN,
 };
 

@@ -7,8 +7,10 @@
 #include "api/service/service_plan.h"
 #include "api/service/service_rows.h"
 #include "api/vip/clients.h"
+#include "table/role_bar.h"
 #include "table/service/service_ports.h"
 #include "table/vip/open_ports.h"
+#include "table/vip/pause.h"
 #include "table/vip/readiness.h"
 #include "table/vip/vip_texts.h"
 
@@ -55,9 +57,6 @@ static bool is_port_forwarded(const struct table *table, int slot, bool is_udp, 
 
 static bool is_port_open(const struct table *table, int slot, bool is_udp, uint16_t number)
 {
-    if (!vip_is_there(&table->vips[slot])) {
-        return false;
-    }
     const char *listed = table_get_vip_string(table, &table->vips[slot], VIP_SET_PORTS);
     return listed[0] == '\0' || open_ports_contain(listed, is_udp ? IPPROTO_UDP : IPPROTO_TCP, number) ||
            is_port_forwarded(table, slot, is_udp, number);
@@ -65,8 +64,8 @@ static bool is_port_open(const struct table *table, int slot, bool is_udp, uint1
 
 /* ------------------------------------------------------------------ the clients of services */
 
-static const struct api_service_report *find_report_with_clients(const struct review *review, int service,
-                                                                 uint32_t *ret_n_open)
+/* Returns a phrase that counts the service's clients, or nullptr if it has none. */
+static const char *describe_clients_of_service(const struct review *review, int service)
 {
     const struct api_service_report *report = api_get_primary_service_report(review->call, service);
     uint32_t n_open = 0;
@@ -77,106 +76,115 @@ static const struct api_service_report *find_report_with_clients(const struct re
     FOR_FIRST(backend, report->backends, report->n) {
         n_open += backend->open;
     }
-    *ret_n_open = n_open;
-    return report->is_busy || n_open >= CONNECTIONS_MIN ? report : nullptr;
-}
-
-/* Returns a phrase that counts the service's clients, or nullptr if it has none. */
-static const char *describe_clients_of_service(const struct review *review, int service)
-{
-    uint32_t n_open = 0;
-    const struct api_service_report *report = find_report_with_clients(review, service, &n_open);
-
-    if (report == nullptr) {
+    bool is_busy = api_is_service_busy(review->call, service);
+    if (!is_busy && n_open < CONNECTIONS_MIN) {
         return nullptr;
     }
     return api_format(review->call, "%u open connection%s%s", n_open, plural(n_open),
-                      report->is_busy ? ", and new ones keep coming" : "");
+                      is_busy ? ", and new ones keep coming" : "");
 }
 
-/* Counts the ports of `before` at which a service of the table `result` still takes the VIP's clients. */
-static unsigned count_kept_ports(const struct table *result, const struct service *before, int slot)
+/* Counts the ports of `wanted` at which a service of the table `result` takes the VIP's clients. */
+static unsigned count_kept_ports(const struct table *result, const struct service *wanted, int slot)
 {
     unsigned n_kept = 0;
 
     FOR_FIRST(service, result->services, result->services_end) {
-        if (service->protocol == before->protocol && has_vip(service, slot)) {
-            n_kept += service_count_common_ports(before, service);
+        if (service->protocol == wanted->protocol && has_vip(service, slot)) {
+            n_kept += service_count_common_ports(wanted, service);
         }
     }
     return n_kept;
 }
 
-static const char *describe_ports_of_service(const struct review *review, const struct service *service)
+/* Returns the service's ports that the VIP lacks in `result`, or nullptr. Without `result`, all are lost. */
+static const char *list_lost_ports_of_service(const struct review *review, const struct table *result,
+                                              const struct service *service, int vip)
 {
     const char *list = nullptr;
-    char range[PORT_RANGE_TEXT_SIZE];
+    char text[PORT_RANGE_TEXT_SIZE];
 
-    FOR_FIRST(ports, service->ports, service->n_ports) {
-        list = append_item(review, list,
-                           api_format(review->call, "%s/%s", service_format_port_range(ports, range),
-                                      service->protocol == SERVICE_UDP ? "udp" : "tcp"));
+    FOR_FIRST(range, service->ports, service->n_ports) {
+        const struct service wanted = {.protocol = service->protocol, .n_ports = 1, .ports = {*range}};
+        unsigned n_kept = result != nullptr ? count_kept_ports(result, &wanted, vip) : 0;
+
+        if (n_kept < service_count_ports(&wanted)) {
+            list = append_item(review, list,
+                               api_format(review->call, "%s%s/%s", n_kept > 0 ? "a part of " : "",
+                                          service_format_port_range(range, text),
+                                          service->protocol == SERVICE_UDP ? "udp" : "tcp"));
+        }
     }
     return list;
 }
 
-/* Nodes count a service's clients by backend. So only the loss of all its ports is known to affect them. */
+/* Nodes count a service's clients by backend, so all its ports count as being in use. */
 static bool review_ports_of_service(struct review *review, const struct table *result, int slot,
                                     const char *clients)
 {
     const struct service *before = &review->table->services[slot];
-    struct objection objection = make_objection(review, "services", result->services[slot].name, "ports");
-    unsigned n_before = 0;
-    unsigned n_kept = 0;
+    const struct objection objection = make_objection(review, "services", before->name, "ports");
 
     FOR_FIRST(vip, before->vips, before->n_vips) {
-        if (vip_is_there(&result->vips[*vip]) && result->vips[*vip].settings.enabled) {
-            n_before += service_count_ports(before);
-            n_kept += count_kept_ports(result, before, *vip);
+        const struct vip *after = &result->vips[*vip];
+        const char *lost = list_lost_ports_of_service(review, result, before, *vip);
+
+        if (vip_is_there(after) && after->settings.enabled && lost != nullptr) {
+            return review_object(review, &objection,
+                                 "service %s would no longer answer at %s of VIP %s, and it has clients (%s)",
+                                 before->name, lost, after->name, clients);
         }
     }
-    if (n_kept == n_before) {
-        return true;
-    }
-    if (n_kept > 0) {
-        objection.level = OBJECTION_WARNS;
-    }
-    return review_object(review, &objection,
-                         "service %s would no longer answer at %s%s, and it has clients (%s)", before->name,
-                         n_kept > 0 ? "some of its VIPs and ports " : "",
-                         describe_ports_of_service(review, before), clients);
+    return true;
 }
 
-/* The leader does not know the clients' addresses, and they may be the strangers that are to be shut out. */
-static bool review_allow_of_service(struct review *review, const struct service *before,
-                                    const struct service *after, const char *clients)
+/* Returns whether an address family has backends that get the clients now, and keeps none of them. */
+static bool loses_working_backends(const struct service *before, const struct service *after,
+                                   const struct api_service_report *report)
 {
-    struct objection objection = make_objection(review, "services", after->name, "allow");
-    const char *networks = nullptr;
+    const struct service_health health = api_get_service_health(before, report);
+    uint32_t working = service_select_backends_for_new_flows(before, &health, nullptr) & health.passing;
+    unsigned families = 0;
+    unsigned kept_families = 0;
 
-    if (!api_service_narrows_allow(before, after)) {
-        return true;
-    }
-    FOR_FIRST(network, after->allow, after->n_allow) {
-        networks = append_item(review, networks, api_format(review->call, "%s", PREFIX_TEXT(network)));
-    }
-    objection.level = OBJECTION_WARNS;
-    return review_object(review, &objection,
-                         "service %s has clients (%s), and shuts out all that are not in %s; only vipctl "
-                         "apply --undo takes that back by itself if it cuts most of them off",
-                         before->name, clients, networks);
-}
+    FOR_BITS(i, working) {
+        const struct endpoint *at = &before->backends[i].at;
 
-static bool has_common_backend(const struct service *before, const struct service *after)
-{
-    FOR_FIRST(old, before->backends, before->n_backends) {
+        families |= 1u << at->addr.family;
         FOR_FIRST(backend, after->backends, after->n_backends) {
-            if (endpoint_equal(&old->at, &backend->at)) {
-                return true;
-            }
+            kept_families |= (unsigned)endpoint_equal(&backend->at, at) << at->addr.family;
         }
     }
-    return false;
+    return kept_families != families;
+}
+
+/* Returns what the change does whose effect on the clients only a try can show, or nullptr. */
+static const char *describe_risk(const struct service *before, const struct service *after,
+                                 const struct api_service_report *report)
+{
+    if (loses_working_backends(before, after, report)) {
+        return "keeps none of its working backends";
+    }
+    if (before->mode != after->mode) {
+        return "gets another mode";
+    }
+    if (api_service_narrows_allow(before, after)) {
+        return "allows fewer of them";
+    }
+    if (before->check.role != after->check.role || !check_spec_runs_same(&before->check, &after->check)) {
+        return "gets another check";
+    }
+    return nullptr;
+}
+
+/* A guarded command becomes a COMMAND_APPLY, which cannot rename. An undo would not restore a bar. */
+static bool can_guard(const struct review *review, int slot, const struct service *after)
+{
+    const struct service *before = &review->table->services[slot];
+
+    return !review->is_forced && review->table->format >= UNPROVEN_CHECKS_FORMAT &&
+           !streq(review->call->request->op, "rollback") && streq(before->name, after->name) &&
+           role_bar_get_barred_backends(before) == 0 && !pause_covers_service(review->table, slot);
 }
 
 static bool review_service(struct review *review, const struct table *result, int slot)
@@ -186,7 +194,7 @@ static bool review_service(struct review *review, const struct table *result, in
     const struct objection warning = {
         .level = OBJECTION_WARNS, .cause = ERROR_UNSAFE, .section = "services", .name = after->name};
 
-    if (before->name[0] == '\0' || after->created != before->created || after->changed == before->changed ||
+    if (before->name[0] == '\0' || after->changed == before->changed || before->managed_by[0] != '\0' ||
         after->managed_by[0] != '\0') {
         return true;
     }
@@ -194,17 +202,25 @@ static bool review_service(struct review *review, const struct table *result, in
     if (clients == nullptr) {
         return true;
     }
-    if (!review_ports_of_service(review, result, slot, clients) ||
-        !review_allow_of_service(review, before, after, clients)) {
+    if (after->created != before->created) {
+        /* A deletion says that the open connections are to end. */
+        return !api_is_service_busy(review->call, slot) ||
+               review_ports_of_service(review, result, slot, clients);
+    }
+    if (!review_ports_of_service(review, result, slot, clients)) {
         return false;
     }
-    if (has_common_backend(before, after)) {
+    const char *risk = describe_risk(before, after, api_get_primary_service_report(review->call, slot));
+    if (risk == nullptr) {
         return true;
     }
-    return review_object(review, &warning,
-                         "service %s has clients (%s), and keeps none of its backends; only vipctl apply "
-                         "--undo takes that back by itself if the new ones fail",
-                         before->name, clients);
+    const char *remedy = "a mistake stays in force until you correct it";
+    if (can_guard(review, slot, after)) {
+        review->is_guarded = true;
+        remedy = "the cluster undoes that if it fails in its first 10 s, unless you use --force";
+    }
+    return review_object(review, &warning, "service %s has clients (%s), and %s; %s", before->name, clients,
+                         risk, remedy);
 }
 
 /* ------------------------------------------------------------------ the clients of a VIP */
@@ -224,11 +240,12 @@ static const struct served_port *find_counts(const struct review *review, int sl
     return nullptr;
 }
 
-/* Appends a port to `list` if the change takes it from the VIP's clients. */
+/* Appends a port to `list` if the change takes it from the VIP's clients. Without `result`, all are lost. */
 static const char *append_port_if_lost(const struct review *review, const struct table *result, int slot,
                                        bool is_udp, uint16_t number, const char *list)
 {
-    if (!is_port_open(review->table, slot, is_udp, number) || is_port_open(result, slot, is_udp, number)) {
+    if (!is_port_open(review->table, slot, is_udp, number) ||
+        (result != nullptr && is_port_open(result, slot, is_udp, number))) {
         return list;
     }
     const struct served_port *counts = find_counts(review, slot, is_udp, number);
@@ -268,35 +285,60 @@ static const char *list_lost_ports(const struct review *review, const struct tab
     return list;
 }
 
-/* A document changes an address by deleting the VIP, and adding another one with its name. */
-static bool review_address(struct review *review, const struct table *result, int slot)
+/* Returns all the ports that clients use at the VIP, those of its services too, or nullptr. */
+static const char *list_used_ports(const struct review *review, int slot)
 {
-    const struct table *table = review->table;
-    const struct vip *vip = &table->vips[slot];
-    const struct objection objection = make_objection(review, "vips", vip->name, "address");
-    int successor = table_vip_by_name(result, vip->name);
+    const char *list = list_lost_ports(review, nullptr, slot);
 
-    if (successor == SLOT_NONE) {
-        return true;
-    }
-    const char *users = list_lost_ports(review, result, slot);
-    for (int i = 0; i < table->services_end; i++) {
-        const struct service *service = &table->services[i];
+    for (int i = 0; i < review->table->services_end; i++) {
+        const struct service *service = &review->table->services[i];
         const char *clients = has_vip(service, slot) ? describe_clients_of_service(review, i) : nullptr;
 
         if (clients != nullptr) {
-            users =
-                append_item(review, users,
-                            api_format(review->call, "%s of service %s (%s)",
-                                       describe_ports_of_service(review, service), service->name, clients));
+            list = append_item(review, list,
+                               api_format(review->call, "%s of service %s (%s)",
+                                          list_lost_ports_of_service(review, nullptr, service, slot),
+                                          service->name, clients));
         }
     }
-    if (users == nullptr) {
+    return list;
+}
+
+/* A document changes an address by deleting the VIP, and adding another one with its name. */
+static bool review_address(struct review *review, const struct table *result, int slot)
+{
+    const struct vip *vip = &review->table->vips[slot];
+    const struct objection objection = make_objection(review, "vips", vip->name, "address");
+    int successor = table_vip_by_name(result, vip->name);
+    const char *used = successor != SLOT_NONE ? list_used_ports(review, slot) : nullptr;
+
+    if (used == nullptr) {
         return true;
     }
     return review_object(review, &objection, "VIP %s would get the address %s, but clients use %s at %s",
                          vip->name, ADDR_TEXT(&result->vips[successor].address.addr),
-                         ADDR_TEXT(&vip->address.addr), users);
+                         ADDR_TEXT(&vip->address.addr), used);
+}
+
+static bool review_interface(struct review *review, const struct table *result, int slot)
+{
+    const struct vip *vip = &review->table->vips[slot];
+    const struct vip *after = &result->vips[slot];
+    const struct link *link = table_link_for(review->table, vip->owner, vip);
+    const struct objection objection = make_objection(review, "vips", after->name, "dev");
+
+    if (link == nullptr || !link->up ||
+        (link == table_link_for(review->table, vip->owner, after) &&
+         vip->settings.bgp == after->settings.bgp)) {
+        return true;
+    }
+    const char *used = list_used_ports(review, slot);
+    if (used == nullptr) {
+        return true;
+    }
+    return review_object(review, &objection,
+                         "VIP %s would no longer be announced on %s as it is now, but clients use %s",
+                         after->name, link->name, used);
 }
 
 static bool review_vip(struct review *review, const struct table *result, int slot)
@@ -306,8 +348,13 @@ static bool review_vip(struct review *review, const struct table *result, int sl
     if (!vip_is_there(after)) {
         return review_address(review, result, slot);
     }
-    if (!after->settings.enabled || table_get_vip_string(result, after, VIP_SET_PORTS)[0] == '\0' ||
-        table_get_vip_string(result, after, VIP_SET_MANAGED_BY)[0] != '\0') {
+    if (!after->settings.enabled || table_get_vip_string(result, after, VIP_SET_MANAGED_BY)[0] != '\0') {
+        return true;
+    }
+    if (!review_interface(review, result, slot)) {
+        return false;
+    }
+    if (table_get_vip_string(result, after, VIP_SET_PORTS)[0] == '\0') {
         return true;
     }
     const struct objection objection = make_objection(review, "vips", after->name, "ports");

@@ -20,6 +20,8 @@ struct review
     struct value *warnings;
     unsigned n_warnings; /* including those that exceed REVIEW_WARNINGS_MAX */
 
+    bool is_guarded; /* Only a try shows whether the change is right. */
+
     struct table *result; /* Use review_get_result(). */
     bool is_result_valid;
     bool is_out_of_memory;

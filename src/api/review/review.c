@@ -317,21 +317,33 @@ static bool may_remove_role_checks(const struct review *review, const struct vip
            command->type == COMMAND_CHECK_DELETE;
 }
 
+static bool may_affect_clients_of_vip(const struct table *table, int slot, uint32_t set)
+{
+    constexpr uint32_t HARMLESS = VIP_SET_PINNED | VIP_SET_ENABLED | VIP_SET_NODES | VIP_SET_PREFERS;
+
+    return (set & ~HARMLESS) != 0 && object_is_configuration(table, OBJECT_VIP, slot);
+}
+
 /* These rules copy the table, so they leave out the frequent changes: moves, and those of a manager. */
 static bool may_affect_clients(const struct review *review)
 {
     const struct command *command = review->command;
-    constexpr uint32_t HARMLESS = VIP_SET_PINNED | VIP_SET_ENABLED | VIP_SET_NODES | VIP_SET_PREFERS;
 
     if (review->offline_errors != NULL) {
         return false;
     }
     if (command->type == COMMAND_VIP_SET) {
-        return (command->vip_set.set & ~HARMLESS) != 0 &&
-               object_is_configuration(review->table, OBJECT_VIP, command->vip_set.vip);
+        return may_affect_clients_of_vip(review->table, command->vip_set.vip, command->vip_set.set);
     }
-    if (command->type == COMMAND_SERVICE_SET) {
+    if (command->type == COMMAND_SERVICE_SET || command->type == COMMAND_SERVICE_DELETE) {
         return command->service.spec.managed_by[0] == '\0';
+    }
+    if (command->type == COMMAND_APPLY) {
+        FOR_FIRST(item, command->apply.vips, command->apply.n_vips) {
+            if (may_affect_clients_of_vip(review->table, item->slot, item->set)) {
+                return true;
+            }
+        }
     }
     return review->document != NULL || command->type == COMMAND_SETTINGS;
 }
@@ -418,6 +430,9 @@ bool api_review_change(const struct api_call *call, const struct change *change,
     bool is_accepted = apply_rules(&review);
 
     free(review.result);
+    if (change->ret_is_guarded != nullptr) {
+        *change->ret_is_guarded = review.is_guarded;
+    }
     if (review.is_out_of_memory) {
         api_reject(call, ERROR_OUT_OF_MEMORY, NULL, "out of memory while validating the change");
         return false;

@@ -14,6 +14,7 @@ struct change
     /* Without a cluster, nothing is rejected, and this array gets every error. Like the warnings, it belongs
      * to the arena. */
     struct value *offline_errors;
+    bool *ret_is_guarded; /* Unless this is nullptr, it is set if the cluster must undo the change on harm. */
 };
 
 /* Applies all rules to `change`, and appends their warnings to the array `warnings`, which belongs to

@@ -87,7 +87,8 @@ bool review_open_ports(struct review *review);
 /* Warns if a serving VIP loses a port that it lists. */
 bool review_ports_of_vip(struct review *review, const struct vip_change *vip);
 
-/* Objects if the change closes a port that clients use, or gives their VIP another address. */
+/* Objects if the change closes a port that clients use, or gives their VIP another address or interface.
+ * Guards a change of a service whose effect on its clients is not known in advance. */
 bool review_cut_off_clients(struct review *review);
 
 /* Warns if a VIP stays stateless, but loses its early moves or its kept connections. */

@@ -59,6 +59,19 @@ const struct api_service_report *api_get_primary_service_report(const struct api
                                   slot);
 }
 
+bool api_is_service_busy(const struct api_call *call, int slot)
+{
+    constexpr int64_t CLIENTS_RETURN_MS = 15000;
+    const struct api_service_report *report = api_get_primary_service_report(call, slot);
+    const struct last_apply *last = &call->table->last_apply;
+
+    if (report != nullptr && report->is_busy) {
+        return true;
+    }
+    return last->state == UNDO_DONE && bitset_test(last->watched.busy, slot) &&
+           call->view->wall_ms < call->table->revised_ms + CLIENTS_RETURN_MS;
+}
+
 static const char *backend_health_to_string(enum api_backend_health verdict)
 {
     switch (verdict) {

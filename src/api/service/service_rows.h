@@ -28,6 +28,10 @@ int api_get_primary_service_node(const struct api_call *call, const struct servi
 /* Returns the primary node's report on the service in `slot`, or NULL if there is no recent report. */
 const struct api_service_report *api_get_primary_service_report(const struct api_call *call, int slot);
 
+/* Returns whether clients keep connecting to the service, or did so until a change that has just been undone.
+ */
+[[nodiscard]] bool api_is_service_busy(const struct api_call *call, int slot);
+
 /* Returns the connection counters of one backend of the service in `slot`. */
 struct api_backend_counters api_sum_backend_load(const struct api_call *call, int slot, int backend_index);
 

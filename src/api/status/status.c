@@ -128,6 +128,25 @@ static void put_problems(const struct api_call *call, struct value *result)
     }
 }
 
+/* The author of a change may have gone before the cluster has undone it. */
+static void put_recent_undo(const struct api_call *call, struct value *result)
+{
+    constexpr int64_t SHOWN_MS = 3600 * 1000;
+    const struct table *table = call->table;
+    const struct last_apply *last = &table->last_apply;
+
+    if (last->state != UNDO_DONE || last->why[0] == '\0') {
+        return;
+    }
+    FOR_ALL(kept, table->kept) {
+        if (kept->revision == last->revision && kept->until_ms > call->view->wall_ms - SHOWN_MS) {
+            value_put(call->arena, result, "undone",
+                      value_row(call->arena, "revision %ju, at_ms %jd, why %s", last->revision, kept->until_ms, last->why));
+            return;
+        }
+    }
+}
+
 /* A slow disk is no problem: it makes changes and failovers slower, and nothing else. */
 static void put_slow_disks(const struct api_call *call, struct value *result)
 {
@@ -169,6 +188,7 @@ struct value *api_show_status(const struct api_call *call)
     api_put_failover_time(call, result);
     struct value *maintenance = api_make_maintenance_summary(call);
     value_fill(call->arena, result, "maintenance %p?", maintenance);
+    put_recent_undo(call, result);
     put_slow_disks(call, result);
     put_kept_connections(call, result);
     api_put_pair(call, result);

@@ -382,6 +382,18 @@ static unsigned print_service_summary(struct cli *cli, const struct vipd_value *
     return 1;
 }
 
+/* Returns the number of rows printed. */
+static unsigned print_recent_undo(struct cli *cli, const struct vipd_value *undone)
+{
+    if (undone == nullptr) {
+        return 0;
+    }
+    say(cli, "%s at %s, because\n    ", COLOURED("A change was undone", COLOUR_WARN),
+        TIME(get_int(undone, "at_ms")));
+    text_wrap(cli->out, get_text(undone, "why"), 80, 4);
+    return 3;
+}
+
 /* Prints a line such as "Slow disks: a sync takes 310 ms on a, 1200 ms on c". Returns the number of lines. */
 static unsigned print_slow_disks(struct cli *cli, const struct vipd_value *disks)
 {
@@ -825,6 +837,7 @@ static void print_status_screen(struct cli *cli, const struct vipd_value *status
         status_print_problems(cli, vipd_get(status, "problems"), wide, "!", "vipctl status -o wide");
     n_used_rows += print_pauses(cli, status);
     n_used_rows += print_service_summary(cli, vipd_get(status, "services"));
+    n_used_rows += print_recent_undo(cli, vipd_get(status, "undone"));
     n_used_rows += print_slow_disks(cli, vipd_get(status, "slow_disks"));
     n_used_rows += print_kept_connections(cli, nodes);
     n_used_rows += print_arbiter(cli, status);

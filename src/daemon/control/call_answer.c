@@ -114,7 +114,7 @@ bool call_fork(struct call_answerer *answerer, struct call *call, const struct a
     static const struct forked_job_ops CHANGE = {.work = make_answer, .done = on_answer, .hurried = true};
     struct answering *answering = &answerer->answering[call->favoured];
 
-    if (!api_has_document(call->request.op) && call->kind != API_NODE) {
+    if (!api_has_document(call->request.op) && call->kind != API_NODE && call->kind != API_CHANGE) {
         return false;
     }
     if (answering->aside) {

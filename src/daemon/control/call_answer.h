@@ -44,8 +44,8 @@ void call_answer(struct call_answerer *answerer, struct call *call, bool local);
 
 /*
  * Forks a child that runs `ops` for the request. If another child is still running, the request is
- * dispatched again later. Only requests that carry a cluster document or are addressed to one particular
- * node get a child.
+ * dispatched again later. Only changes, and requests that carry a cluster document or are addressed to one
+ * particular node, get a child.
  *
  * Returns false for other requests and if the fork fails; the caller must then do the work itself.
  */

@@ -228,11 +228,13 @@ static void submit_command_from_child(void *ud, struct call *call, const struct 
 static bool needs_forked_child(const struct call_leader *leader, const struct call *call)
 {
     bool is_large = call->len > LARGE_REQUEST_BYTES || leader->context->table->vips_end > LARGE_TABLE_VIPS;
+    bool is_slow = is_large && call->judged_aside < FORKED_ATTEMPTS_MAX;
 
-    if (!api_has_document(call->request.op)) {
-        return false;
+    if (api_has_document(call->request.op)) {
+        return call->request.dry_run || is_slow;
     }
-    return call->request.dry_run || (is_large && call->judged_aside < FORKED_ATTEMPTS_MAX);
+    /* A guarded change of a service saves all VIPs for a rollback too. */
+    return is_slow && streq(call->request.op, "service.set");
 }
 
 /* Forks a child that builds the command or answers the dry run. Returns false if the fork has failed. */

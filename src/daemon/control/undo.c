@@ -11,6 +11,7 @@
 
 #define POLL_INTERVAL_MS 250u
 #define UNDO_HARM_MS 8000u        /* An ordinary failover mends a fault sooner. */
+#define UNDO_NO_CLIENTS_MS 6000u  /* A busy service has had three clients in this time. */
 #define UNDO_LIKELY_MS 3000u      /* A restart of a server is over by then. */
 #define UNDO_PROOF_MS 10000u      /* Probes and the clients' own traffic show a fault within this time. */
 #define UNDO_WATCH_MAX_MS 120000u /* This outlasts systemd's default limit for the start of a unit. */
@@ -69,6 +70,14 @@ static void propose_state(const struct undo *undo, enum undo_state state, const 
     (void)raft_node_propose(undo->raft, &command); /* The next poll repeats it, and a duplicate is stale. */
 }
 
+static uint64_t get_grace_ms(enum harm_level level)
+{
+    if (level == HARM_NO_CLIENTS) {
+        return UNDO_NO_CLIENTS_MS;
+    }
+    return level >= HARM_LIKELY ? UNDO_LIKELY_MS : UNDO_HARM_MS;
+}
+
 static void watch(struct undo *undo, uint64_t now_ms)
 {
     CALL_ARENA(arena);
@@ -91,8 +100,8 @@ static void watch(struct undo *undo, uint64_t now_ms)
     if (harm.level >= HARM_SUSPECTED && seen->harmed_since_ms == 0) {
         seen->harmed_since_ms = now_ms;
     }
-    uint64_t grace_ms = harm.level >= HARM_LIKELY ? UNDO_LIKELY_MS : UNDO_HARM_MS;
-    bool has_lasted = harm.level >= HARM_SUSPECTED && now_ms >= seen->harmed_since_ms + grace_ms;
+    bool has_lasted =
+        harm.level >= HARM_SUSPECTED && now_ms >= seen->harmed_since_ms + get_grace_ms(harm.level);
     if (has_lasted || now_ms >= seen->begun_ms + UNDO_WATCH_MAX_MS) {
         propose_state(undo, UNDO_DECIDED, harm.subject, harm.why);
     }

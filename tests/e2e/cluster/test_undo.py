@@ -73,7 +73,7 @@ def test_wait_fails_if_all_backends_get_a_wrong_port_and_rollback_mends_it():
     with start_site(1) as cluster:
         (a,) = cluster
         revision = a.rows("revisions")[-1]["revision"]
-        error = fail(a, "apply", "-f", write_document(cluster, backend_port=WRONG_PORT), "--wait")
+        error = fail(a, "apply", "-f", write_document(cluster, backend_port=WRONG_PORT), "--force", "--wait")
         assert error["cause"] == "not-in-effect" and f"vipctl rollback {revision}" in error["hint"]
         assert not is_served(cluster)
 
@@ -82,9 +82,26 @@ def test_wait_fails_if_all_backends_get_a_wrong_port_and_rollback_mends_it():
         a.vipctl("rollback", code=CONFLICT)
 
         # These backends keep their verdicts, which must not count for the new port.
-        a.vipctl("apply", "-f", write_document(cluster, backend_port=None, port=PORT), "--wait")
+        a.vipctl("apply", "-f", write_document(cluster, backend_port=None, port=PORT), "--force", "--wait")
         assert fail(a, "service", "set", "site", "--port", str(WRONG_PORT), "--force", "--wait")["cause"] == "not-in-effect"
         a.vipctl("rollback", code=CONFLICT)
+
+
+@pytest.mark.parametrize("n_other_vips", [0, pytest.param(1000, marks=pytest.mark.release)])
+def test_a_plain_command_that_gives_clients_wrong_backends_is_undone(n_other_vips):
+    with start_site(1) as cluster, contextlib.ExitStack() as connections:
+        (a,) = cluster
+        if n_other_vips:  # In so large a cluster, a child process builds the command.
+            a.vipctl("vip", "add", *(f"10.77.{2 + n // 250}.{1 + n % 250}/16" for n in range(n_other_vips)), "--disabled")
+        for _ in range(3):
+            connections.enter_context(kernel.inside(cluster.client, lambda: socket.create_connection((WEB, 80), PATIENCE_S)))
+        change = ["service", "set", "site", "--to", f"{a.ip4}:{WRONG_PORT}"]
+        eventually(lambda: a.vipctl(*change, "--dry-run").get("warnings"))
+        before = a.vipctl("export")["text"]
+
+        assert fail(a, *change)["cause"] == "undone"
+        assert a.vipctl("export")["text"] == before and "site" in a.vipctl("status")["undone"]["why"]
+        eventually(lambda: is_served(cluster))
 
 
 def test_a_wrong_check_is_undone_and_a_right_change_stays():

@@ -724,6 +724,8 @@ static void test_a_change_that_cuts_clients_off_needs_force(void **state)
         {"apply", "{vips: {app: {" AT "ports: [80, 53]}}}", "53/udp"},
         {"apply", "{vips: {renamed: {" AT "ports: [53/udp]}}}", "80/tcp"},
         {"apply", "{vips: {app: {address: 10.0.0.177/24}}}", "53/udp, 80/tcp"},
+        {"vip.set", "{vips: [app], set: {dev: eth1}}", "53/udp, 80/tcp"},
+        {"vip.set", "{vips: [app], set: {dev: eth0}}", NULL},
         {"vip.set", "{vips: [app], set: {ports: [1-100, 53/udp]}}", NULL},
         {"apply", "{vips: {old: {" AT "}, app: {address: 10.0.0.177/24}}}", NULL},
         {"apply", "{vips: {other: {address: 10.0.0.177/24}}}", NULL},
@@ -737,6 +739,8 @@ static void test_a_change_that_cuts_clients_off_needs_force(void **state)
     learn_port(bench, false, 80, PORT_SIGN_CLIENT_ANSWERED);
     learn_port(bench, true, 53, PORT_SIGN_NONE);
     learn_port(bench, false, 8080, PORT_SIGN_NO_SOCKET);
+    struct node *owner = &bench->cluster->table->nodes[bench->cluster->table->vips[0].owner];
+    owner->links[owner->n_links++] = (struct link){.name = "eth1", .up = true};
     FOR_ALL(each, CASES) {
         if (each->lost == NULL) {
             require(bench, each->op, DRY_RUN, each->change);
@@ -755,40 +759,91 @@ static const struct api_service_report *get_service_report(const void *report, i
     return report;
 }
 
-static void test_a_narrower_allow_of_a_busy_service_gets_a_warning(void **state)
+#define SHOP "vips: [app], ports: [80, 443], to: [10.0.0.21, 10.0.0.22], allow: [10.77.0.0/16]"
+
+enum shop_verdict
+{
+    SHOP_ACCEPTED,
+    SHOP_GUARDED,
+    SHOP_REFUSED,
+};
+
+/* Changes a service whose first backend works, and whose second one fails. */
+static enum shop_verdict change_shop(const char *op, const char *change, unsigned flags, bool is_busy)
+{
+    struct bench *bench = open_bench();
+    const struct table *table = bench->cluster->table;
+    const struct service *shop = &table->services[0];
+
+    require(bench, "apply", 0, "{vips: {app: {" AT "}}, services: {s: {" SHOP "}}}");
+    cluster_pass(bench->cluster, 1000);
+    const struct api_service_report report = {
+        .created = shop->created,
+        .changed = shop->changed,
+        .checked = shop->changed,
+        .is_busy = is_busy,
+        .n = 2,
+        .backends =
+            {{.at = shop->backends[0].at, .verdict = API_BACKEND_PASSES, .why = "ok"},
+             {.at = shop->backends[1].at, .verdict = API_BACKEND_FAILS, .failing = true, .why = "no"}},
+    };
+    const struct api_services services = {.ud = &report, .of = get_service_report};
+    uint64_t revision = table->revision;
+    enum shop_verdict verdict = SHOP_REFUSED;
+
+    bench->cluster->daemon.services = &services;
+    if (request(bench, op, flags, change) != CONTROL_UNSAFE) {
+        assert_int_equal(bench->reply.code, CONTROL_DONE);
+        verdict = last_apply_is_open(table) ? SHOP_GUARDED : SHOP_ACCEPTED;
+    }
+    if (verdict == SHOP_GUARDED) {
+        assert_true(value_get_bool(result(bench, "wait"), "guarded", false));
+        assert_int_equal(table->last_apply.previous, revision);
+        assert_int_equal(table->kept[(table->n_kept - 1) % KEPT_MAX].revision, revision);
+    }
+    close_bench(bench);
+    return verdict;
+}
+
+static void test_a_change_of_a_busy_service_is_refused_or_guarded_if_it_may_cut_clients_off(void **state)
 {
     static const struct
     {
-        const char *before;
-        const char *after;
-        bool is_busy;
-        bool warns;
+        const char *op;
+        const char *change;
+        enum shop_verdict verdict;
     } CASES[] = {
-        {"all", "[10.78.0.0/24]", true, true},
-        {"[10.77.0.0/24]", "[10.78.0.0/24]", true, true},
-        {"[10.77.0.0/16]", "[10.77.0.0/24]", true, true},
-        {"[10.77.0.0/24, 10.78.0.0/24]", "[10.77.0.0/24]", true, true},
-        {"[10.77.0.0/24]", "[10.77.0.0/24, 10.78.0.0/24]", true, false},
-        {"[10.77.0.0/24]", "[10.0.0.0/8]", true, false},
-        {"[10.77.0.0/24]", "all", true, false},
-        {"all", "[10.78.0.0/24]", false, false},
+        {"service.set", "{name: s, set: {to: [10.0.0.31]}}", SHOP_GUARDED},
+        {"service.set", "{name: s, set: {to: [\"10.0.0.21:81\"]}}", SHOP_GUARDED},
+        {"service.set", "{name: s, remove: [10.0.0.21]}", SHOP_GUARDED},
+        {"service.set", "{name: s, remove: [10.0.0.22]}", SHOP_ACCEPTED},
+        {"service.set", "{name: s, add: [10.0.0.31]}", SHOP_ACCEPTED},
+        {"service.set", "{name: s, set: {mode: dnat}}", SHOP_GUARDED},
+        {"service.set", "{name: s, set: {allow: [10.78.0.0/16]}}", SHOP_GUARDED},
+        {"service.set", "{name: s, set: {allow: [10.77.0.0/24]}}", SHOP_GUARDED},
+        {"service.set", "{name: s, set: {allow: [10.0.0.0/8]}}", SHOP_ACCEPTED},
+        {"service.set", "{name: s, set: {http: /up}}", SHOP_GUARDED},
+        {"service.set", "{name: s, set: {fall: 5}}", SHOP_ACCEPTED},
+        {"service.set", "{name: s, set: {ports: [\"80\"]}}", SHOP_REFUSED},
+        {"service.set", "{name: s, set: {ports: [80/udp, 443/udp]}}", SHOP_REFUSED},
+        {"service.set", "{name: s, set: {ports: [80-90, \"443\"]}}", SHOP_ACCEPTED},
+        {"service.del", "{name: s}", SHOP_REFUSED},
+        {"apply", "{services: {}}", SHOP_REFUSED},
+        {"apply", "{services: {renamed: {" SHOP "}}}", SHOP_ACCEPTED},
+        {"apply", "{services: {}, vips: {}}", SHOP_ACCEPTED},
+        {"apply", "{services: {s: {vips: [app], ports: [80, 443], to: [10.0.0.31], allow: all}}}",
+         SHOP_GUARDED},
     };
-    struct api_service_report report = {};
-    const struct api_services services = {.ud = &report, .of = get_service_report};
-    struct bench *bench = open_bench();
 
-    require(bench, "apply", 0, "{vips: {app: {" AT "}}}");
-    require(bench, "service.add", 0,
-            "{name: s, set: {vips: [app], ports: [\"80\"], to: [10.0.0.21], allow: [10.9.0.0/24]}}");
-    cluster_pass(bench->cluster, 1000);
-    bench->cluster->daemon.services = &services;
     FOR_ALL(each, CASES) {
-        report.is_busy = each->is_busy;
-        require(bench, "service.set", 0, FORMAT_TEMP("{name: s, set: {allow: %s}}", each->before));
-        require(bench, "service.set", 0, FORMAT_TEMP("{name: s, set: {allow: %s}}", each->after));
-        assert_int_equal(strstr(reply_warnings, "apply --undo") != nullptr, each->warns);
+        if (change_shop(each->op, each->change, 0, true) != each->verdict) {
+            fail_msg("%s %s", each->op, each->change);
+        }
+        if (each->verdict != SHOP_ACCEPTED) {
+            assert_int_equal(change_shop(each->op, each->change, FORCE, true), SHOP_ACCEPTED);
+            assert_int_equal(change_shop(each->op, each->change, 0, false), SHOP_ACCEPTED);
+        }
     }
-    close_bench(bench);
 }
 
 static void report_check(struct bench *bench, bool passes)
@@ -826,6 +881,25 @@ static void test_answered_clients_refute_only_a_check_that_has_never_passed(void
     report_check(bench, false);
     assert_true(serving_find_condition(table, 0, &fault));
     assert_false(table_may_own(table, table->vips[0].owner, &table->vips[0]));
+    close_bench(bench);
+}
+
+static void test_a_working_service_refutes_a_check_that_has_never_passed(void **state)
+{
+    struct bench *bench = open_bench();
+    struct table *table = bench->cluster->table;
+    struct condition fault;
+
+    require(bench, "apply", 0, "{vips: {app: {" AT "}}, services: {s: {" SHOP "}}}");
+    cluster_pass(bench->cluster, 1000);
+    require(bench, "apply", 0, "{checks: {c: {file: /x}}, vips: {app: {" AT "require: [c]}}}");
+    report_check(bench, false);
+    assert_false(serving_find_condition(table, 0, &fault));
+
+    table->services[0].backends[0].has_failed = true;
+    table->services[0].backends[1].has_failed = true;
+    assert_true(serving_find_condition(table, 0, &fault));
+    assert_int_equal(fault.kind, CONDITION_CHECK_FAILS);
     close_bench(bench);
 }
 
@@ -1253,8 +1327,9 @@ int main(void)
         cmocka_unit_test(test_a_misspelt_check_is_refused_only_where_it_stops_a_service),
         cmocka_unit_test(test_closing_a_listed_port_gets_a_warning),
         cmocka_unit_test(test_a_change_that_cuts_clients_off_needs_force),
-        cmocka_unit_test(test_a_narrower_allow_of_a_busy_service_gets_a_warning),
+        cmocka_unit_test(test_a_change_of_a_busy_service_is_refused_or_guarded_if_it_may_cut_clients_off),
         cmocka_unit_test(test_answered_clients_refute_only_a_check_that_has_never_passed),
+        cmocka_unit_test(test_a_working_service_refutes_a_check_that_has_never_passed),
         cmocka_unit_test(test_the_end_of_early_moves_gets_a_warning),
         cmocka_unit_test(test_a_new_target_of_a_releasing_check_gets_a_warning),
         cmocka_unit_test(test_a_node_without_a_report_may_have_any_unit),
