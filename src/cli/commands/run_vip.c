@@ -440,26 +440,58 @@ int run_vip_pause(struct cli *cli)
 
 /* Returns whether the VIP is paused, and a check or a backend has yet to show that its server is back. A stopped unit does not count,
  * because only the end of the pause starts it. */
-static bool awaits_server(struct cli *cli, const char *name)
+static bool awaits_server(const struct vipd_value *row)
 {
-    AUTO_REPLY struct vipd_reply *reply = NULL;
-
-    if (cli_ask(cli, "vip.show", args_texts("name", name, NULL), &reply) != 0 || vipd_reply_code(reply) != VIPD_DONE) {
-        return false; /* The request that follows reports the error. */
-    }
-    const struct vipd_value *row = vipd_reply_result(reply);
     return vipd_get(row, "paused_until_ms") != NULL &&
            (vipd_get(row, "failing") != NULL || (vipd_get(row, "serving_why") != NULL && vipd_get(row, "unit") == NULL));
+}
+
+/* Reads the address at the start of a text such as "fe80::1%lan0/64". */
+static bool read_leading_address(const char *text, struct addr *ret)
+{
+    return addr_parse(FORMAT_TEMP("%.*s", (int)strcspn(text, "%/"), text), ret) == 0;
+}
+
+/* Returns whether an argument of the command is the VIP's name or address. */
+static bool is_argument(const struct cli *cli, const struct vipd_value *row)
+{
+    struct addr own = {};
+    struct addr named;
+
+    (void)read_leading_address(get_text(row, "address"), &own); /* No argument equals the empty address. */
+    FOR_FIRST(argument, cli->args, cli->n_args) {
+        if (has_text(row, "name", *argument) || (read_leading_address(*argument, &named) && addr_equal(&named, &own))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool does_any_argument_await_server(const struct cli *cli, const struct vipd_value *rows)
+{
+    FOR_EACH (row, rows) {
+        if (awaits_server(row) && is_argument(cli, row)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 int run_vip_resume(struct cli *cli)
 {
     uint64_t deadline_ms = cli->options.dry_run || cli->options.force ? 0 : now_ms() + RESUME_WAIT_MS;
 
-    for (int i = 0; i < cli->n_args; i++) {
-        while (now_ms() < deadline_ms && awaits_server(cli, cli->args[i])) {
-            (void)poll(NULL, 0, RESUME_POLL_MS);
+    while (now_ms() < deadline_ms) {
+        AUTO_REPLY struct vipd_reply *vips = nullptr;
+
+        int err = cli_list(cli, "vip.list", nullptr, 0, &vips);
+        if (err != 0) {
+            return err;
         }
+        if (!does_any_argument_await_server(cli, vipd_reply_result(vips))) {
+            break;
+        }
+        (void)poll(NULL, 0, RESUME_POLL_MS);
     }
     return change_many(cli, "vip.resume", "resumed", args_for);
 }
