@@ -122,8 +122,8 @@ static void schedule_for_port(struct port_watch *watch, const struct port_entry 
         hurry(watch, URGENT_INTERVAL_MS);
     }
     if (entry->is_learnt) {
-        hurry(watch,
-              port_sign_get_state(tracked->sign) == PORT_FAILS ? REPORT_INTERVAL_MS : IDLE_INTERVAL_MS);
+        bool fails = port_sign_get_state(tracked->sign) == PORT_FAILS;
+        hurry_if_cheap(watch, fails ? REPORT_INTERVAL_MS : IDLE_INTERVAL_MS);
     }
 }
 
@@ -220,8 +220,11 @@ void port_judgement_run(struct port_watch *watch, int self)
     if (judgement.has_new_failure) {
         warn_other_nodes(watch, now_ms);
     }
-    if (remote_probes_ask(watch->probes, list)) {
+    enum probe_need need = remote_probes_ask(watch->probes, list);
+    if (need == PROBE_NEED_URGENT) {
         hurry(watch, BUSY_INTERVAL_MS);
+    } else if (need == PROBE_NEED_ROUTINE) {
+        hurry_if_cheap(watch, BUSY_INTERVAL_MS);
     }
     publish_counts(watch, now_ms);
     if (list->n_changes > 0) {

@@ -50,7 +50,7 @@ static int read_host(struct port_survey *survey)
         return err;
     }
     err = list_open_connections(survey);
-    if (err < 0 || survey->fence == nullptr) {
+    if (err < 0 || survey->fence == nullptr || !survey->reads_counts) {
         return err;
     }
     int n_ports = fence_read_ports(survey->fence, survey->n_learnt, &survey->ports);

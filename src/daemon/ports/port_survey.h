@@ -20,6 +20,7 @@ struct port_survey
 {
     /* The input */
     const struct fence *fence; /* nullptr without the eBPF fence */
+    bool reads_counts;         /* A node that owns no VIP has no clients. */
     size_t n_learnt;
     struct port_change *changes; /* The survey passes them to the fence. */
     size_t n_changes;

@@ -63,6 +63,16 @@ static void list_subnets_of_failing_vips(struct port_watch *watch, uint64_t now_
     }
 }
 
+static bool owns_any_vip(const struct context *context)
+{
+    FOR_VIPS(slot, vip, context->table) {
+        if (context_owns_vip(context, vip)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void port_watch_poll(struct port_watch *watch)
 {
     const struct context *context = watch->context;
@@ -77,6 +87,9 @@ void port_watch_poll(struct port_watch *watch)
     }
     if (watch->judged_index != context->table->applied &&
         (context->table->learnt_ports.n | watch->list.n) != 0) {
+        hurry_if_cheap(watch, URGENT_INTERVAL_MS);
+    }
+    if (port_watch_get_trial_index(watch) != 0) {
         hurry(watch, URGENT_INTERVAL_MS);
     }
     if (job_is_pending(&watch->job) || now_ms - watch->started_ms < watch->interval_ms) {
@@ -85,6 +98,7 @@ void port_watch_poll(struct port_watch *watch)
     watch->started_ms = now_ms;
     watch->interval_ms = UINT64_MAX;
     watch->survey = (struct port_survey){.fence = fence,
+                                         .reads_counts = owns_any_vip(context),
                                          .n_learnt = watch->list.n_learnt,
                                          .changes = watch->list.changes,
                                          .n_changes = watch->list.n_changes};

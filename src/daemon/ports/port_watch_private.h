@@ -11,6 +11,7 @@
 constexpr uint64_t URGENT_INTERVAL_MS = 150;
 constexpr uint64_t BUSY_INTERVAL_MS = 450; /* while clients come, or probes or updates wait */
 constexpr uint64_t IDLE_INTERVAL_MS = CLIENT_REPORT_INTERVAL_MS - 100;
+constexpr uint64_t PORTS_PER_MS_OF_REST = 2;
 constexpr uint64_t HOUR_MS = 3600ull * 1000;
 
 struct port_watch
@@ -55,6 +56,13 @@ struct judgement
 static inline void hurry(struct port_watch *watch, uint64_t interval_ms)
 {
     watch->interval_ms = MIN(watch->interval_ms, interval_ms);
+}
+
+/* The same for work that no client waits for. A survey costs some microseconds for each port, so with
+ * thousands of ports such work waits longer. */
+static inline void hurry_if_cheap(struct port_watch *watch, uint64_t interval_ms)
+{
+    hurry(watch, MAX(interval_ms, MIN(watch->list.n / PORTS_PER_MS_OF_REST, IDLE_INTERVAL_MS)));
 }
 
 /* Passes what the survey has found to the `n` ports of one VIP. */

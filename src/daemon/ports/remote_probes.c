@@ -256,7 +256,7 @@ static bool ask_for_vips(struct remote_probes *probes, struct vip_lane *lane, co
     return is_needed || lane->free_ms >= now_ms + BURST_N * lane->spacing_ms;
 }
 
-bool remote_probes_ask(struct remote_probes *probes, const struct port_list *list)
+enum probe_need remote_probes_ask(struct remote_probes *probes, const struct port_list *list)
 {
     uint64_t now_ms = daemon_now_ms();
 
@@ -264,7 +264,10 @@ bool remote_probes_ask(struct remote_probes *probes, const struct port_list *lis
     bool has_node_probes = ask_for_node_ports(probes, now_ms);
     bool has_urgent_probes = ask_for_vips(probes, &probes->urgent, list, now_ms);
     bool has_routine_probes = ask_for_vips(probes, &probes->routine, list, now_ms);
-    return has_node_probes || has_urgent_probes || has_routine_probes;
+    if (has_node_probes || has_urgent_probes) {
+        return PROBE_NEED_URGENT;
+    }
+    return has_routine_probes ? PROBE_NEED_ROUTINE : PROBE_NEED_NONE;
 }
 
 void remote_probes_expire(struct remote_probes *probes)

@@ -20,8 +20,8 @@ void remote_probes_free(struct remote_probes *probes);
 void remote_probes_fill_sample(const struct remote_probes *probes, const struct port_entry *entry,
                                struct port_sample *sample);
 
-/* Asks for the probes that are due, as far as the limits allow. Returns whether any still waits. */
-bool remote_probes_ask(struct remote_probes *probes, const struct port_list *list);
+/* Asks for the probes that are due, as far as the limits allow. Returns the need of those that still wait. */
+enum probe_need remote_probes_ask(struct remote_probes *probes, const struct port_list *list);
 
 /* Makes the probes of this node's own addresses due, unless they are recent. */
 void remote_probes_expire(struct remote_probes *probes);
