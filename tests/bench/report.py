@@ -4,6 +4,7 @@ import textwrap
 
 import drain
 import idle
+import interfaces
 import plot
 import storm
 import tables
@@ -307,7 +308,7 @@ TABLES = {"idle": idle.make_table, "outage": outage_table, "growth": growth_tabl
           "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table, "drain": drain.make_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
           "ipvs": services_table, "troubles": troubles_table, "pair": pair_table, "connections": connections_table, "kept": kept_table,
-          "instructions": instructions_table, "refused": refused_table, "storm": storm.make_table, "stateless": stateless_table,
+          "instructions": instructions_table, "refused": refused_table, "interfaces": interfaces.make_table, "storm": storm.make_table, "stateless": stateless_table,
           "renewal": renewal_table, "routes": routes_table, "release": release_table, "kubernetes": kubernetes_table}  # fmt: skip
 
 

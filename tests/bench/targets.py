@@ -5,6 +5,7 @@ import math
 import drain
 import idle
 import instructions
+import interfaces
 import kept
 import kubernetes
 import services
@@ -113,7 +114,7 @@ def compare_with_last_release(rows):
 COMPARISONS = {"idle": idle.compare, "kubernetes": kubernetes.compare, "stateless": stateless.compare, "drain": drain.compare,
                "outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
                "growth": compare_sizes, "ipvs": compare_instructions, "connections": compare_survivors,
-               "bgp": compare_routed_outages, "routes": compare_route_changes, "storm": storm.compare,
+               "bgp": compare_routed_outages, "interfaces": interfaces.compare, "routes": compare_route_changes, "storm": storm.compare,
                "kept": compare_kept_costs, "instructions": compare_with_last_release}  # fmt: skip
 
 
