@@ -9,6 +9,7 @@ from rest import cpu_s
 import arp_storm  # This module is in tests/e2e, which importing `programs` has added to the path.
 
 LOOK_S = 2.5
+PERIOD_S = 10  # The daemon examines a storm again after this time, which costs it more if the senders are many.
 TARGET = 1.2
 MANY_SENDERS = 1000
 # Each row has a name, the VIP, the other address, and the number of senders.
@@ -21,7 +22,7 @@ STORMS = [
 
 def measure_percent(cluster, node, address, n_senders):
     before_s, start = cpu_s(node.pid), time.monotonic()
-    arp_storm.send_storm(cluster.client, address, LOOK_S, n_senders)
+    arp_storm.send_storm(cluster.client, address, LOOK_S if n_senders == 1 else PERIOD_S, n_senders)
     return 100 * (cpu_s(node.pid) - before_s) / (time.monotonic() - start)
 
 

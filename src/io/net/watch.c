@@ -30,7 +30,7 @@
 
 #define FRAMES_PER_TURN 64 /* of one interface */
 /* So many useless requests of one group within STORM_WINDOW_MS are a storm. The filter then drops the group for up to MUTE_MS. */
-constexpr uint8_t STORM_REQUESTS = 16;
+constexpr uint8_t STORM_REQUESTS = 8;
 constexpr uint64_t STORM_WINDOW_MS = 1000;
 constexpr uint64_t MUTE_MS = 10000;
 #define BOUND_LINKS_MAX 16
