@@ -2,7 +2,6 @@
 
 #include "io/fence/nft/nft_input.h"
 
-#include <endian.h>
 #include <errno.h>
 #include <netinet/ip.h>
 #include <netinet/ip6.h>
@@ -14,9 +13,6 @@
 #define INPUT_CHAIN "input"
 #define FILTER_CHAIN "untranslated"
 #define CHAIN_PRIORITY 200 /* IPVS has taken its packets by then. */
-#define LOOPBACK_IFINDEX 1
-#define DESTINATION_PORT_OFFSET 2
-#define TCP_FLAGS_OFFSET 13
 #define CONNTRACK_REPLY 1
 #define ADDRESSES_PER_TRANSACTION 1024
 
@@ -40,39 +36,21 @@ static const struct family FAMILIES[] = {
 /* iif != lo ip daddr @vips4 goto untranslated */
 static void add_set_and_its_rule(struct nft_batch *batch, const struct family *family)
 {
-    const uint32_t loopback = LOOPBACK_IFINDEX;
-
     nft_add_dynamic_set(batch, family->set, family->key_type, family->address_size, 2 * VIPS_MAX);
     nft_add_rule(batch, INPUT_CHAIN);
-    nft_load_meta(batch, NFT_META_IIF);
-    nft_append_compare_expression(batch, NFT_CMP_NEQ, &loopback, sizeof loopback);
-    nft_load_meta(batch, NFT_META_NFPROTO);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &family->protocol, sizeof family->protocol);
+    nft_match_meta(batch, NFT_META_IIF, NFT_CMP_NEQ, NFT_LOOPBACK_IFINDEX);
+    nft_match_meta(batch, NFT_META_NFPROTO, NFT_CMP_EQ, family->protocol);
     nft_load_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, family->destination_offset, family->address_size);
     nft_match_in_set(batch, family->set);
     nft_goto(batch, FILTER_CHAIN);
 }
 
-static void begin_rule_for_protocol(struct nft_batch *batch, uint8_t protocol)
-{
-    nft_add_rule(batch, FILTER_CHAIN);
-    nft_load_meta(batch, NFT_META_L4PROTO);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &protocol, sizeof protocol);
-}
-
 /* tcp flags & (syn | ack) == syn tcp dport != 7400 drop */
 static void add_rule_for_tcp(struct nft_batch *batch, uint16_t probed_port)
 {
-    const uint16_t big_endian_port = htobe16(probed_port);
-    const uint8_t mask = TH_SYN | TH_ACK;
-    const uint8_t syn = TH_SYN;
-
-    begin_rule_for_protocol(batch, IPPROTO_TCP);
-    nft_load_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, TCP_FLAGS_OFFSET, sizeof mask);
-    nft_append_mask_expression(batch, &mask, sizeof mask);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &syn, sizeof syn);
-    nft_load_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, DESTINATION_PORT_OFFSET, sizeof big_endian_port);
-    nft_append_compare_expression(batch, NFT_CMP_NEQ, &big_endian_port, sizeof big_endian_port);
+    nft_add_rule(batch, FILTER_CHAIN);
+    nft_match_tcp_syn(batch, NFT_CMP_EQ);
+    nft_match_port(batch, offsetof(struct tcphdr, th_dport), NFT_CMP_NEQ, probed_port);
     nft_append_verdict(batch, NF_DROP);
 }
 
@@ -84,12 +62,14 @@ static void add_rules_for_all_but_replies(struct nft_batch *batch, uint8_t proto
 {
     const uint8_t reply = CONNTRACK_REPLY;
 
-    begin_rule_for_protocol(batch, protocol);
+    nft_add_rule(batch, FILTER_CHAIN);
+    nft_match_meta(batch, NFT_META_L4PROTO, NFT_CMP_EQ, protocol);
     nft_load_conntrack(batch, NFT_CT_DIRECTION);
     nft_append_compare_expression(batch, NFT_CMP_EQ, &reply, sizeof reply);
     nft_append_verdict(batch, NF_ACCEPT);
 
-    begin_rule_for_protocol(batch, protocol);
+    nft_add_rule(batch, FILTER_CHAIN);
+    nft_match_meta(batch, NFT_META_L4PROTO, NFT_CMP_EQ, protocol);
     nft_append_verdict(batch, NF_DROP);
 }
 

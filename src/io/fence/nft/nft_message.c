@@ -5,10 +5,12 @@
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include <linux/netfilter/nfnetlink.h>
+#include <linux/rtnetlink.h>
 
 #include "base/heap.h"
 #include "io/net/nlparse.h"
@@ -401,11 +403,6 @@ static void put_fib_expression(struct nft_batch *batch, enum nft_fib_result resu
     put_be32(batch, NFTA_FIB_FLAGS, fib_flags);
 }
 
-void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags)
-{
-    put_fib_expression(batch, NFT_FIB_RESULT_ADDRTYPE, fib_flags);
-}
-
 void nft_load_route_ifindex(struct nft_batch *batch, uint32_t fib_flags)
 {
     put_fib_expression(batch, NFT_FIB_RESULT_OIF, fib_flags);
@@ -483,6 +480,51 @@ void nft_match_not_in_set(struct nft_batch *batch, const char *set)
 {
     nft_match_in_set(batch, set);
     put_be32(batch, NFTA_LOOKUP_FLAGS, NFT_LOOKUP_F_INV);
+}
+
+void nft_match_meta(struct nft_batch *batch, enum nft_meta_keys key, enum nft_cmp_ops op, uint32_t value)
+{
+    nft_load_meta(batch, key);
+    if (key == NFT_META_NFPROTO || key == NFT_META_L4PROTO || key == NFT_META_PKTTYPE) {
+        nft_append_compare_expression(batch, op, &(uint8_t){(uint8_t)value}, sizeof(uint8_t));
+    } else if (key == NFT_META_IIFTYPE) {
+        nft_append_compare_expression(batch, op, &(uint16_t){(uint16_t)value}, sizeof(uint16_t));
+    } else {
+        nft_append_compare_expression(batch, op, &value, sizeof value);
+    }
+}
+
+void nft_match_payload(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset,
+                       enum nft_cmp_ops op, const void *value, uint32_t size)
+{
+    nft_load_payload(batch, base, offset, size);
+    nft_append_compare_expression(batch, op, value, size);
+}
+
+void nft_match_port(struct nft_batch *batch, uint32_t offset, enum nft_cmp_ops op, uint16_t port)
+{
+    const uint16_t big_endian = htobe16(port);
+
+    nft_match_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, offset, op, &big_endian, sizeof big_endian);
+}
+
+void nft_match_local_address(struct nft_batch *batch, uint32_t fib_flags, enum nft_cmp_ops op)
+{
+    const uint32_t local = RTN_LOCAL;
+
+    put_fib_expression(batch, NFT_FIB_RESULT_ADDRTYPE, fib_flags);
+    nft_append_compare_expression(batch, op, &local, sizeof local);
+}
+
+void nft_match_tcp_syn(struct nft_batch *batch, enum nft_cmp_ops op)
+{
+    const uint8_t mask = TH_SYN | TH_ACK;
+    const uint8_t syn = TH_SYN;
+
+    nft_match_meta(batch, NFT_META_L4PROTO, NFT_CMP_EQ, IPPROTO_TCP);
+    nft_load_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, offsetof(struct tcphdr, th_flags), sizeof mask);
+    nft_append_mask_expression(batch, &mask, sizeof mask);
+    nft_append_compare_expression(batch, op, &syn, sizeof syn);
 }
 
 void nft_append_dynset_expression(struct nft_batch *batch, const char *set, enum nft_dynset_ops op,

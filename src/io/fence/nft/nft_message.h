@@ -14,6 +14,8 @@
 #include "io/fence/nft/nft_name.h"
 #include "io/net/nlsock.h"
 
+constexpr uint32_t NFT_LOOPBACK_IFINDEX = 1;
+
 #define NFT_TABLE_PERSIST 0x4u /* NFT_TABLE_F_PERSIST of Linux 6.9, which older headers lack */
 
 /* Opens a non-blocking socket. If `inherited_fd` is not -1, the result is a duplicate of that socket, and so
@@ -66,7 +68,6 @@ void nft_add_rule(struct nft_batch *batch, const char *chain);
 void nft_load_meta(struct nft_batch *batch, enum nft_meta_keys key);
 void nft_load_payload(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset, uint32_t size);
 void nft_load_conntrack(struct nft_batch *batch, enum nft_ct_keys key);
-void nft_load_address_type(struct nft_batch *batch, uint32_t fib_flags);
 void nft_load_route_ifindex(struct nft_batch *batch, uint32_t fib_flags); /* It is 0 for a local route. */
 void nft_load_extension_header(struct nft_batch *batch, uint8_t type, uint32_t offset, uint32_t size);
 
@@ -86,6 +87,15 @@ void nft_append_compare_expression(struct nft_batch *batch, enum nft_cmp_ops op,
                                    uint32_t size);
 void nft_match_in_set(struct nft_batch *batch, const char *set);
 void nft_match_not_in_set(struct nft_batch *batch, const char *set);
+
+/* These functions load a value, and end the rule unless its comparison by `op` holds. */
+void nft_match_meta(struct nft_batch *batch, enum nft_meta_keys key, enum nft_cmp_ops op, uint32_t value);
+void nft_match_payload(struct nft_batch *batch, enum nft_payload_bases base, uint32_t offset,
+                       enum nft_cmp_ops op, const void *value, uint32_t size);
+void nft_match_port(struct nft_batch *batch, uint32_t offset, enum nft_cmp_ops op, uint16_t port);
+void nft_match_local_address(struct nft_batch *batch, uint32_t fib_flags,
+                             enum nft_cmp_ops op);                    /* fib ... type local */
+void nft_match_tcp_syn(struct nft_batch *batch, enum nft_cmp_ops op); /* tcp flags & (syn | ack) == syn */
 
 /* Adds the loaded value to a set, or deletes it. A timeout of 0 means that the element does not expire. The
  * rule ends if the kernel cannot add the element. */

@@ -10,8 +10,6 @@
 #include "io/fence/nft/nft_message.h"
 #include "io/fence/nft/nft_tables.h"
 
-#include <linux/rtnetlink.h>
-
 #define PREROUTING_CHAIN "prerouting"
 #define OUTPUT_CHAIN "output"
 #define VIPS_CHAIN "vips"
@@ -19,9 +17,7 @@
 
 static const struct nft_table TABLE = {.family = NFPROTO_IPV4, .name = "vipd_kept"};
 static const struct nft_table SPARE_TABLE = {.family = NFPROTO_IPV4, .name = "vipd_kept_spare"};
-static const uint32_t LOCAL_TYPE = RTN_LOCAL;
 static const uint32_t NO_IFINDEX = 0;
-static const uint32_t LOOPBACK_IFINDEX = 1;
 
 /* The conditions of the next two rules hold only while the table `local` has the destination, and the host
  * still routes it elsewhere. A VIP that returns therefore need not wait for a change of this table. */
@@ -30,11 +26,9 @@ static void add_prerouting_chain(struct nft_batch *batch)
 {
     nft_add_nat_chain(batch, PREROUTING_CHAIN, NF_INET_PRE_ROUTING, FIRST_NAT_PRIORITY);
     nft_add_rule(batch, PREROUTING_CHAIN);
-    nft_load_address_type(batch, NFTA_FIB_F_DADDR);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &LOCAL_TYPE, sizeof LOCAL_TYPE);
+    nft_match_local_address(batch, NFTA_FIB_F_DADDR, NFT_CMP_EQ);
     /* A returning VIP is on its interface a moment before its bypass route is gone. */
-    nft_load_address_type(batch, NFTA_FIB_F_DADDR | NFTA_FIB_F_IIF);
-    nft_append_compare_expression(batch, NFT_CMP_NEQ, &LOCAL_TYPE, sizeof LOCAL_TYPE);
+    nft_match_local_address(batch, NFTA_FIB_F_DADDR | NFTA_FIB_F_IIF, NFT_CMP_NEQ);
     nft_load_route_ifindex(batch, NFTA_FIB_F_DADDR);
     nft_append_compare_expression(batch, NFT_CMP_NEQ, &NO_IFINDEX, sizeof NO_IFINDEX);
     nft_goto(batch, VIPS_CHAIN);
@@ -44,18 +38,16 @@ static void add_output_chain(struct nft_batch *batch)
 {
     nft_add_nat_chain(batch, OUTPUT_CHAIN, NF_INET_LOCAL_OUT, FIRST_NAT_PRIORITY);
     nft_add_rule(batch, OUTPUT_CHAIN);
-    nft_load_meta(batch, NFT_META_OIF);
-    nft_append_compare_expression(batch, NFT_CMP_NEQ, &LOOPBACK_IFINDEX, sizeof LOOPBACK_IFINDEX);
-    nft_load_address_type(batch, NFTA_FIB_F_DADDR);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &LOCAL_TYPE, sizeof LOCAL_TYPE);
+    nft_match_meta(batch, NFT_META_OIF, NFT_CMP_NEQ, NFT_LOOPBACK_IFINDEX);
+    nft_match_local_address(batch, NFTA_FIB_F_DADDR, NFT_CMP_EQ);
     nft_goto(batch, VIPS_CHAIN);
 }
 
 static void add_rule_of_vip(struct nft_batch *batch, const struct addr *vip)
 {
     nft_add_rule(batch, VIPS_CHAIN);
-    nft_load_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, offsetof(struct ip, ip_dst), sizeof(struct in_addr));
-    nft_append_compare_expression(batch, NFT_CMP_EQ, vip->bytes, sizeof(struct in_addr));
+    nft_match_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, offsetof(struct ip, ip_dst), NFT_CMP_EQ, vip->bytes,
+                      sizeof(struct in_addr));
     nft_translate_destination(batch, vip->bytes);
 }
 

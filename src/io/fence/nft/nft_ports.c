@@ -6,7 +6,6 @@
 #include <netinet/in.h>
 #include <netinet/ip.h>
 #include <netinet/ip6.h>
-#include <netinet/tcp.h>
 #include <string.h>
 
 #include <linux/netfilter.h>
@@ -16,7 +15,6 @@
 #define PART_SIZE 4 /* A protocol or a port takes this many bytes of a key. */
 #define SOURCE_PORT_OFFSET 0
 #define DESTINATION_PORT_OFFSET 2
-#define TCP_FLAGS_OFFSET 13
 #define SCTP_TAG_OFFSET 4
 #define MS_PER_S 1000
 
@@ -78,14 +76,7 @@ void nft_ports_make_key(const struct port_rule *rule, uint8_t ret[NFT_PORTS_KEY_
 static void begin_rule(struct nft_batch *batch, const char *chain, const struct family *family)
 {
     nft_add_rule(batch, chain);
-    nft_load_meta(batch, NFT_META_NFPROTO);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &family->protocol, sizeof family->protocol);
-}
-
-static void match_protocol(struct nft_batch *batch, enum nft_cmp_ops op, uint8_t protocol)
-{
-    nft_load_meta(batch, NFT_META_L4PROTO);
-    nft_append_compare_expression(batch, op, &protocol, sizeof protocol);
+    nft_match_meta(batch, NFT_META_NFPROTO, NFT_CMP_EQ, family->protocol);
 }
 
 static void load_vip(struct nft_batch *batch, const struct side *side)
@@ -172,27 +163,22 @@ static void add_rules_for_open_ports(struct nft_batch *batch, const struct side 
  */
 static void add_rules_for_packets_that_open_nothing(struct nft_batch *batch, const char *chain)
 {
-    const uint8_t mask = TH_SYN | TH_ACK;
-    const uint8_t syn = TH_SYN;
     const uint32_t tag_of_init = 0;
 
     nft_add_rule(batch, chain);
-    match_protocol(batch, NFT_CMP_EQ, IPPROTO_TCP);
-    nft_load_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, TCP_FLAGS_OFFSET, sizeof mask);
-    nft_append_mask_expression(batch, &mask, sizeof mask);
-    nft_append_compare_expression(batch, NFT_CMP_NEQ, &syn, sizeof syn);
+    nft_match_tcp_syn(batch, NFT_CMP_NEQ);
     nft_append_verdict(batch, NFT_RETURN);
 
     nft_add_rule(batch, chain);
-    match_protocol(batch, NFT_CMP_EQ, IPPROTO_SCTP);
-    nft_load_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, SCTP_TAG_OFFSET, sizeof tag_of_init);
-    nft_append_compare_expression(batch, NFT_CMP_NEQ, &tag_of_init, sizeof tag_of_init);
+    nft_match_meta(batch, NFT_META_L4PROTO, NFT_CMP_EQ, IPPROTO_SCTP);
+    nft_match_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, SCTP_TAG_OFFSET, NFT_CMP_NEQ, &tag_of_init,
+                      sizeof tag_of_init);
     nft_append_verdict(batch, NFT_RETURN);
 
     nft_add_rule(batch, chain);
-    match_protocol(batch, NFT_CMP_NEQ, IPPROTO_TCP);
-    match_protocol(batch, NFT_CMP_NEQ, IPPROTO_UDP);
-    match_protocol(batch, NFT_CMP_NEQ, IPPROTO_SCTP);
+    nft_match_meta(batch, NFT_META_L4PROTO, NFT_CMP_NEQ, IPPROTO_TCP);
+    nft_match_meta(batch, NFT_META_L4PROTO, NFT_CMP_NEQ, IPPROTO_UDP);
+    nft_match_meta(batch, NFT_META_L4PROTO, NFT_CMP_NEQ, IPPROTO_SCTP);
     nft_append_verdict(batch, NFT_RETURN);
 }
 
@@ -200,7 +186,7 @@ static void add_rules_for_packets_that_open_nothing(struct nft_batch *batch, con
 static void add_rule_for_replies(struct nft_batch *batch, const struct side *side)
 {
     begin_rule(batch, side->chain, side->family);
-    match_protocol(batch, NFT_CMP_EQ, IPPROTO_UDP);
+    nft_match_meta(batch, NFT_META_L4PROTO, NFT_CMP_EQ, IPPROTO_UDP);
     load_flow(batch, side);
     nft_match_in_set(batch, nft_get_set_name(side->family->replies));
     record_flow(batch, side);
@@ -222,13 +208,9 @@ static void match_closed_vip(struct nft_batch *batch, const struct side *side)
  */
 static void add_final_rules(struct nft_batch *batch, const char *chain)
 {
-    const uint32_t local = RTN_LOCAL;
-
     nft_add_rule(batch, chain);
-    nft_load_address_type(batch, NFTA_FIB_F_DADDR);
-    nft_append_compare_expression(batch, NFT_CMP_NEQ, &local, sizeof local);
-    nft_load_address_type(batch, NFTA_FIB_F_DADDR | NFTA_FIB_F_IIF);
-    nft_append_compare_expression(batch, NFT_CMP_NEQ, &local, sizeof local);
+    nft_match_local_address(batch, NFTA_FIB_F_DADDR, NFT_CMP_NEQ);
+    nft_match_local_address(batch, NFTA_FIB_F_DADDR | NFTA_FIB_F_IIF, NFT_CMP_NEQ);
     nft_append_verdict(batch, NFT_RETURN);
 
     nft_add_rule(batch, chain);
@@ -281,7 +263,7 @@ void nft_ports_add_outgoing_rules(struct nft_batch *batch, const char *chain)
         record_flow(batch, &side);
 
         begin_rule(batch, chain, family);
-        match_protocol(batch, NFT_CMP_EQ, IPPROTO_UDP);
+        nft_match_meta(batch, NFT_META_L4PROTO, NFT_CMP_EQ, IPPROTO_UDP);
         match_closed_vip(batch, &side);
         nft_append_jump_verdict(batch, side.chain);
     }

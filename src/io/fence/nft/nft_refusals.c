@@ -33,47 +33,32 @@ static const struct drop_chain SYNS = {"attempt", offsetof(struct tcphdr, th_dpo
 /* The reset that answers a SYN has the sequence number 0 and an acknowledgement (RFC 9293, 3.10.7.1). */
 static void add_rule_that_finds_refusals(struct nft_batch *batch)
 {
-    const uint8_t protocol = IPPROTO_TCP;
     const uint8_t flags = TH_RST | TH_ACK;
     const uint32_t sequence = 0;
 
     nft_add_rule(batch, OUTPUT_CHAIN);
-    nft_load_meta(batch, NFT_META_L4PROTO);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &protocol, sizeof protocol);
-    nft_load_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, offsetof(struct tcphdr, th_flags), sizeof flags);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &flags, sizeof flags);
-    nft_load_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, offsetof(struct tcphdr, th_seq), sizeof sequence);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &sequence, sizeof sequence);
+    nft_match_meta(batch, NFT_META_L4PROTO, NFT_CMP_EQ, IPPROTO_TCP);
+    nft_match_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, offsetof(struct tcphdr, th_flags), NFT_CMP_EQ,
+                      &flags, sizeof flags);
+    nft_match_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, offsetof(struct tcphdr, th_seq), NFT_CMP_EQ,
+                      &sequence, sizeof sequence);
     nft_append_jump_verdict(batch, REFUSALS.name);
 }
 
 /* The host's own connections are left alone, because a unit may need them to start or stop. */
 static void add_rule_that_finds_syns(struct nft_batch *batch)
 {
-    const uint8_t protocol = IPPROTO_TCP;
-    const uint8_t mask = TH_SYN | TH_ACK;
-    const uint8_t flags = TH_SYN;
-    const uint16_t loopback = ARPHRD_LOOPBACK;
-
     nft_add_rule(batch, INPUT_CHAIN);
-    nft_load_meta(batch, NFT_META_L4PROTO);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &protocol, sizeof protocol);
-    nft_load_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, offsetof(struct tcphdr, th_flags), sizeof flags);
-    nft_append_mask_expression(batch, &mask, sizeof mask);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &flags, sizeof flags);
-    nft_load_meta(batch, NFT_META_IIFTYPE);
-    nft_append_compare_expression(batch, NFT_CMP_NEQ, &loopback, sizeof loopback);
+    nft_match_tcp_syn(batch, NFT_CMP_EQ);
+    nft_match_meta(batch, NFT_META_IIFTYPE, NFT_CMP_NEQ, ARPHRD_LOOPBACK);
     nft_append_jump_verdict(batch, SYNS.name);
 }
 
 /* Other nodes probe a VIP at this port, and take a refusal as the proof that it is reachable. */
 static void add_rule_that_accepts_port(struct nft_batch *batch, const struct drop_chain *chain, uint16_t port)
 {
-    const uint16_t value = htons(port);
-
     nft_add_rule(batch, chain->name);
-    nft_load_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, chain->port_offset, sizeof value);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &value, sizeof value);
+    nft_match_port(batch, chain->port_offset, NFT_CMP_EQ, port);
     nft_append_verdict(batch, NF_ACCEPT);
 }
 
@@ -81,15 +66,12 @@ static void add_rule_that_drops_address(struct nft_batch *batch, const struct dr
                                         const struct addr *addr)
 {
     const bool is_ipv4 = addr->family == 4;
-    const uint8_t family = is_ipv4 ? NFPROTO_IPV4 : NFPROTO_IPV6;
     const uint32_t offset = is_ipv4 ? chain->ipv4_offset : chain->ipv6_offset;
     const uint32_t size = is_ipv4 ? sizeof(struct in_addr) : sizeof(struct in6_addr);
 
     nft_add_rule(batch, chain->name);
-    nft_load_meta(batch, NFT_META_NFPROTO);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &family, sizeof family);
-    nft_load_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, offset, size);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, addr->bytes, size);
+    nft_match_meta(batch, NFT_META_NFPROTO, NFT_CMP_EQ, is_ipv4 ? NFPROTO_IPV4 : NFPROTO_IPV6);
+    nft_match_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, offset, NFT_CMP_EQ, addr->bytes, size);
     nft_append_verdict(batch, NF_DROP);
 }
 

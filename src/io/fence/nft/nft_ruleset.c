@@ -15,7 +15,6 @@
 #include "io/net/mirror.h"
 #include "table/timing.h"
 
-#define LOOPBACK_IFINDEX 1
 #define KEYS_PER_COMMAND_MAX 16
 #define SLICES_PER_COMMAND 8
 #define PORT_BLOCKS_PER_COMMAND 7
@@ -166,18 +165,6 @@ bool nft_family_has_set(uint8_t family, enum nft_set set)
 }
 
 /* ------------------------------------------------------------------ Expressions that several rules share */
-
-static void match_meta_u8(struct nft_batch *batch, enum nft_meta_keys key, uint8_t value)
-{
-    nft_load_meta(batch, key);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &value, sizeof value);
-}
-
-static void match_meta_u32(struct nft_batch *batch, enum nft_meta_keys key, uint32_t value)
-{
-    nft_load_meta(batch, key);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &value, sizeof value);
-}
 
 /* Loads 0, the key of the lease timer's set element. nft cannot print a rule that looks up a constant, so the
  * key is computed as `meta mark & 0`. */
@@ -410,8 +397,8 @@ static void begin_rule_for_commands(struct nft_batch *batch, const char *chain, 
                                     uint32_t run)
 {
     nft_add_rule(batch, chain);
-    match_meta_u32(batch, interface, LOOPBACK_IFINDEX);
-    match_meta_u32(batch, NFT_META_MARK, NFT_COMMAND_MARK);
+    nft_match_meta(batch, interface, NFT_CMP_EQ, NFT_LOOPBACK_IFINDEX);
+    nft_match_meta(batch, NFT_META_MARK, NFT_CMP_EQ, NFT_COMMAND_MARK);
     load_command_field(batch, offsetof(struct nft_command, run), sizeof run);
     nft_append_compare_expression(batch, NFT_CMP_EQ, &run, sizeof run);
 }
@@ -488,10 +475,10 @@ static void add_arp_chains(struct nft_batch *batch, uint32_t run, bool is_last)
     nft_append_verdict(batch, NF_DROP);
 
     begin_rule_for_arp_sender(batch, NFT_SET_VMAC4);
-    nft_load_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, ARP_OPERATION_OFFSET, sizeof request);
-    nft_append_compare_expression(batch, NFT_CMP_NEQ, &request, sizeof request);
-    nft_load_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, ARP_SENDER_MAC_OFFSET, sizeof VMAC_PREFIX);
-    nft_append_compare_expression(batch, NFT_CMP_NEQ, VMAC_PREFIX, sizeof VMAC_PREFIX);
+    nft_match_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, ARP_OPERATION_OFFSET, NFT_CMP_NEQ, &request,
+                      sizeof request);
+    nft_match_payload(batch, NFT_PAYLOAD_NETWORK_HEADER, ARP_SENDER_MAC_OFFSET, NFT_CMP_NEQ, VMAC_PREFIX,
+                      sizeof VMAC_PREFIX);
     nft_append_verdict(batch, NF_DROP);
 
     begin_rule_for_arp_sender(batch, NFT_SET_VIPS4);
@@ -524,11 +511,10 @@ static void load_address(struct nft_batch *batch, enum nft_set set, enum nft_pay
 static void add_rules_for_packets(struct nft_batch *batch, const char *chain, enum nft_meta_keys interface,
                                   bool sees_forwarded)
 {
-    const uint32_t local = RTN_LOCAL;
     bool is_incoming = interface == NFT_META_IIF;
 
     nft_add_rule(batch, chain);
-    match_meta_u32(batch, interface, LOOPBACK_IFINDEX);
+    nft_match_meta(batch, interface, NFT_CMP_EQ, NFT_LOOPBACK_IFINDEX);
     nft_append_verdict(batch, NF_ACCEPT);
 
     FOR_ALL(kind, ADDRESS_KINDS) {
@@ -538,18 +524,17 @@ static void add_rules_for_packets(struct nft_batch *batch, const char *chain, en
         uint32_t offset = is_incoming ? kind->destination_offset : kind->source_offset;
         if (kind->vips != NFT_SET_VIPS_LINK_LOCAL) {
             nft_add_rule(batch, chain);
-            match_meta_u8(batch, NFT_META_NFPROTO, kind->protocol);
+            nft_match_meta(batch, NFT_META_NFPROTO, NFT_CMP_EQ, kind->protocol);
             load_address(batch, kind->vips, NFT_PAYLOAD_NETWORK_HEADER, offset, interface);
             match_abandoned_vip(batch, kind->protocol);
             nft_append_verdict(batch, NF_ACCEPT);
         }
         nft_add_rule(batch, chain);
-        match_meta_u8(batch, NFT_META_NFPROTO, kind->protocol);
+        nft_match_meta(batch, NFT_META_NFPROTO, NFT_CMP_EQ, kind->protocol);
         load_address(batch, kind->vips, NFT_PAYLOAD_NETWORK_HEADER, offset, interface);
         nft_match_in_set(batch, SETS[kind->vips].name);
         if (sees_forwarded) {
-            nft_load_address_type(batch, is_incoming ? NFTA_FIB_F_DADDR : NFTA_FIB_F_SADDR);
-            nft_append_compare_expression(batch, NFT_CMP_EQ, &local, sizeof local);
+            nft_match_local_address(batch, is_incoming ? NFTA_FIB_F_DADDR : NFTA_FIB_F_SADDR, NFT_CMP_EQ);
         }
         nft_append_jump_verdict(batch, "gate");
     }
@@ -565,10 +550,9 @@ static void match_advertisement(struct nft_batch *batch)
 {
     const uint8_t type = ND_NEIGHBOR_ADVERT;
 
-    match_meta_u8(batch, NFT_META_NFPROTO, NFPROTO_IPV6);
-    match_meta_u8(batch, NFT_META_L4PROTO, IPPROTO_ICMPV6);
-    nft_load_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, 0, sizeof type);
-    nft_append_compare_expression(batch, NFT_CMP_EQ, &type, sizeof type);
+    nft_match_meta(batch, NFT_META_NFPROTO, NFT_CMP_EQ, NFPROTO_IPV6);
+    nft_match_meta(batch, NFT_META_L4PROTO, NFT_CMP_EQ, IPPROTO_ICMPV6);
+    nft_match_payload(batch, NFT_PAYLOAD_TRANSPORT_HEADER, 0, NFT_CMP_EQ, &type, sizeof type);
 }
 
 /* The rule repeats the packet's type, without which nft would print the address as raw bytes. */
@@ -591,12 +575,9 @@ static void begin_rule_for_advertisements(struct nft_batch *batch, const struct 
  */
 static void add_rules_for_advertisements(struct nft_batch *batch)
 {
-    const uint32_t loopback = LOOPBACK_IFINDEX;
-
     nft_add_chain(batch, "advertisements");
     nft_add_rule(batch, "output");
-    nft_load_meta(batch, NFT_META_OIF);
-    nft_append_compare_expression(batch, NFT_CMP_NEQ, &loopback, sizeof loopback);
+    nft_match_meta(batch, NFT_META_OIF, NFT_CMP_NEQ, NFT_LOOPBACK_IFINDEX);
     match_advertisement(batch);
     nft_append_jump_verdict(batch, "advertisements");
 
@@ -635,7 +616,7 @@ static const struct nat_family NAT_FAMILIES[] = {{&ADDRESS_KINDS[0], NFT_SET_LIN
 
 static void match_destination(struct nft_batch *batch, const struct address_kind *kind, enum nft_set set)
 {
-    match_meta_u8(batch, NFT_META_NFPROTO, kind->protocol);
+    nft_match_meta(batch, NFT_META_NFPROTO, NFT_CMP_EQ, kind->protocol);
     load_address(batch, set, NFT_PAYLOAD_NETWORK_HEADER, kind->destination_offset, NFT_META_IIF);
     nft_match_in_set(batch, SETS[set].name);
 }
@@ -650,16 +631,12 @@ static void match_destination(struct nft_batch *batch, const struct address_kind
 static void add_rules_for_misdirected_packets(struct nft_batch *batch, const char *chain, uint8_t from,
                                               uint8_t to)
 {
-    const uint32_t local = RTN_LOCAL;
-
     FOR_ALL(family, NAT_FAMILIES) {
         nft_add_rule(batch, chain);
-        match_meta_u8(batch, NFT_META_PKTTYPE, from);
+        nft_match_meta(batch, NFT_META_PKTTYPE, NFT_CMP_EQ, from);
         match_destination(batch, family->kind, family->links);
-        nft_load_address_type(batch, NFTA_FIB_F_DADDR);
-        nft_append_compare_expression(batch, NFT_CMP_NEQ, &local, sizeof local);
-        nft_load_address_type(batch, NFTA_FIB_F_DADDR | NFTA_FIB_F_IIF);
-        nft_append_compare_expression(batch, NFT_CMP_NEQ, &local, sizeof local);
+        nft_match_local_address(batch, NFTA_FIB_F_DADDR, NFT_CMP_NEQ);
+        nft_match_local_address(batch, NFTA_FIB_F_DADDR | NFTA_FIB_F_IIF, NFT_CMP_NEQ);
         nft_set_packet_type(batch, to);
     }
 }
@@ -679,12 +656,12 @@ static void add_rules_against_dnat(struct nft_batch *batch)
 
     nft_add_base_chain(batch, "translated", NF_INET_PRE_ROUTING, PRIORITY_LATE + 1);
     nft_add_rule(batch, "translated"); /* The drop has its own rule, because this one can fail. */
-    match_meta_u8(batch, NFT_META_PKTTYPE, PACKET_OTHERHOST);
+    nft_match_meta(batch, NFT_META_PKTTYPE, NFT_CMP_EQ, PACKET_OTHERHOST);
     load_timer_key(batch);
     nft_append_dynset_expression(batch, SETS[NFT_SET_DROPPED].name, NFT_DYNSET_OP_UPDATE,
                                  NFT_DROPPED_TIMEOUT_MS);
     nft_add_rule(batch, "translated");
-    match_meta_u8(batch, NFT_META_PKTTYPE, PACKET_OTHERHOST);
+    nft_match_meta(batch, NFT_META_PKTTYPE, NFT_CMP_EQ, PACKET_OTHERHOST);
     nft_append_verdict(batch, NF_DROP);
 }
 
@@ -716,14 +693,14 @@ static void add_rules_against_snat(struct nft_batch *batch)
     static const char BRIDGE[IFNAMSIZ] = "bridge";
 
     nft_add_rule(batch, "postrouting");
-    match_meta_u32(batch, NFT_META_IIF, 0);
+    nft_match_meta(batch, NFT_META_IIF, NFT_CMP_EQ, 0);
     nft_load_meta(batch, NFT_META_OIFKIND);
     nft_append_compare_expression(batch, NFT_CMP_EQ, BRIDGE, sizeof BRIDGE);
     nft_append_verdict(batch, NF_ACCEPT);
 
     FOR_ALL(family, NAT_FAMILIES) {
         nft_add_rule(batch, "postrouting");
-        match_meta_u8(batch, NFT_META_NFPROTO, family->kind->protocol);
+        nft_match_meta(batch, NFT_META_NFPROTO, NFT_CMP_EQ, family->kind->protocol);
         load_address(batch, family->links, NFT_PAYLOAD_NETWORK_HEADER, family->kind->source_offset,
                      NFT_META_OIF);
         nft_match_in_set(batch, SETS[family->links].name);
