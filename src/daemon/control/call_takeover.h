@@ -1,9 +1,10 @@
 #ifndef VIPD_DAEMON_CONTROL_CALL_TAKEOVER_H
 #define VIPD_DAEMON_CONTROL_CALL_TAKEOVER_H
 
-/* Handles the request "takeover", with which the user declares that a node is powered off. In a pair, the
- * remaining node then becomes the only voter. vipd first probes whether the other node still responds. Any
- * other lost quorum is handled by lost_quorum.h. */
+/* Handles the request "takeover", with which the user declares that some nodes are powered off
+ * (docs/design/takeover.md). These nodes must stay silent, and all other members must report the ends of
+ * their logs. The member with the newest log then begins a new epoch. In a pair, the arbiter may refuse that.
+ */
 
 #include "daemon/cluster/members.h"
 #include "daemon/cluster/raft_node.h"

@@ -8,31 +8,55 @@
 /* A longer gap between two polls is a stall, during which the node's datagrams have stayed unread. */
 #define POLL_GAP_MAX_MS 250u
 
-void liveness_begin(struct liveness_test *test, const struct members *members, uint64_t id, const char *name)
+void liveness_begin(struct liveness_test *test, const struct members *members, const struct table *table,
+                    uint64_t named)
 {
-    struct endpoint endpoint;
     uint64_t now_ms = daemon_now_ms();
 
     liveness_end(test);
-    *test = (struct liveness_test){.id = id, .begun_ms = now_ms, .counted_at_ms = now_ms, .tcp_fd = -1};
-    TEXT_COPY(test->name, name);
-    if (members_get_endpoint(members, id, &endpoint)) {
-        test->tcp_fd = socket_to(NULL, &endpoint, SOCK_STREAM);
+    *test = (struct liveness_test){
+        .named = named, .unprobed = named, .probed = SLOT_NONE, .begun_ms = now_ms, .counted_at_ms = now_ms};
+    FOR_BITS(slot, named) {
+        struct tested_node *node = &test->nodes[slot];
+        struct endpoint endpoint;
+
+        *node = (struct tested_node){.id = table->nodes[slot].id, .tcp_fd = -1};
+        TEXT_COPY(node->name, table->nodes[slot].name);
+        if (members_get_endpoint(members, node->id, &endpoint)) {
+            node->tcp_fd = socket_to(NULL, &endpoint, SOCK_STREAM);
+        }
     }
 }
 
 void liveness_end(struct liveness_test *test)
 {
-    if (test->id != 0) {
-        fd_close(&test->tcp_fd);
-        test->id = 0;
+    FOR_BITS(slot, test->named) {
+        fd_close(&test->nodes[slot].tcp_fd);
     }
+    test->named = 0;
 }
 
-bool liveness_count_silence(struct liveness_test *test)
+static void probe_next_node(struct liveness_test *test, struct presence *presence)
+{
+    if (test->unprobed == 0) {
+        test->unprobed = test->named;
+        test->n_rounds++;
+    }
+    test->probed = bits_pop_lowest(&test->unprobed);
+    presence_solicit_peer_and_gateway(presence, test->nodes[test->probed].id);
+}
+
+bool liveness_advance(struct liveness_test *test, const struct members *members, struct presence *presence,
+                      struct call *call)
 {
     uint64_t now_ms = daemon_now_ms();
 
+    if (test->probed != SLOT_NONE && liveness_refuse_if_alive(test, members, presence, call)) {
+        return false;
+    }
+    if (presence_is_test_round_due(presence)) {
+        probe_next_node(test, presence);
+    }
     test->silence_ms += MIN(now_ms - test->counted_at_ms, POLL_GAP_MAX_MS);
     test->counted_at_ms = now_ms;
     return test->silence_ms >= LIVENESS_TEST_MS;
@@ -48,12 +72,13 @@ void liveness_refuse_running_daemon(struct call *call, const char *name)
 bool liveness_refuse_if_alive(struct liveness_test *test, const struct members *members,
                               const struct presence *presence, struct call *call)
 {
-    const char *name = test->name;
+    struct tested_node *node = &test->nodes[test->probed];
+    const char *name = node->name;
     struct presence_reply reply = presence_get_last_peer_reply(presence);
     static const char HINT[] = "power off that host; if its vipd stays stopped, or another device responds "
                                "at its address, use --force to skip this test";
 
-    if (members_get_heard_at_ms(members, test->id) > test->begun_ms) {
+    if (members_get_heard_at_ms(members, node->id) > test->begun_ms) {
         liveness_refuse_running_daemon(call, name);
         return true;
     }
@@ -65,14 +90,14 @@ bool liveness_refuse_if_alive(struct liveness_test *test, const struct members *
                     ADDR_TEXT(&reply.address), reply.address.family == 4 ? "ARP" : "neighbour discovery");
         return true;
     }
-    int tcp_result = socket_await(test->tcp_fd, 0);
+    int tcp_result = socket_await(node->tcp_fd, 0);
     if (tcp_result == 0 || tcp_result == -ECONNREFUSED) {
         call_refuse(call, ERROR_PEER_ALIVE, HINT, "node %s seems to be running: its host responds over TCP",
                     name);
         return true;
     }
     if (tcp_result != -ETIMEDOUT) {
-        fd_close(&test->tcp_fd); /* The kernel reports the error only once. */
+        fd_close(&node->tcp_fd); /* The kernel reports the error only once. */
     }
     return false;
 }
