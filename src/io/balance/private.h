@@ -9,6 +9,7 @@
 #include "io/balance/balance.h"
 #include "io/balance/map.h"
 #include "io/fence/ebpf/programs.h"
+#include "io/net/route.h"
 #include "io/process/clock.h"
 
 #define LOCAL_PROGRAMS_N 4 /* cgroup programs: connect and sendmsg, for IPv4 and IPv6 */
@@ -138,16 +139,8 @@ void shadow_map_discard(struct shadow_map *map);
 /* Returns the value that was last written for `key`, or NULL. The shadow map owns the memory. */
 void *shadow_map_lookup(const struct shadow_map *map, const void *key);
 
-/* The result of a route lookup. */
-struct route
-{
-    unsigned ifindex; /* 0 if there is no route */
-    bool local;       /* The destination is an address of this host. */
-    bool on_link;     /* The route has no gateway. */
-};
-
 /* Looks up the kernel's route to an address. Returns 0, even if there is no route, or a negative errno. */
-[[nodiscard]] int route_find(const struct addr *to, struct route *ret);
+[[nodiscard]] int route_find(const struct addr *to, struct found_route *ret);
 
 /* Returns whether one route of this host, other than a default route, leads to both addresses. */
 bool reply_routes_is_same_inner_network(const struct balance *balance, const struct addr *a,

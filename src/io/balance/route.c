@@ -27,35 +27,17 @@ static struct nl_msg *build_route_request(int type, int flags, struct rtmsg head
     return request;
 }
 
-static bool parse_route_reply(void *ud, const struct nlmsghdr *message)
-{
-    struct route *route = ud;
-    struct parsed_route parsed;
-
-    if (nlparse_route(message, &parsed)) {
-        route->ifindex = (unsigned)parsed.hops[0].ifindex;
-        route->local = parsed.header.rtm_type == RTN_LOCAL;
-        route->on_link = !parsed.hops[0].has_gateway;
-    }
-    return false;
-}
-
 /* The event loop may call this function, because the kernel looks up a single route without its rtnl lock. */
-int route_find(const struct addr *to, struct route *ret)
+int route_find(const struct addr *to, struct found_route *ret)
 {
-    AUTO_NLMSG struct nl_msg *request = build_route_request(RTM_GETROUTE, 0, (struct rtmsg){0}, to);
     AUTO_NLSOCK struct nl_sock *sock = NULL;
 
-    *ret = (struct route){0};
-    if (request == NULL) {
-        return fence_set_error_if_failed(-ENOMEM, "cannot look up a route");
-    }
     int err = nlsock_open(NETLINK_ROUTE, &sock);
     if (err < 0) {
         return fence_set_error_if_failed(err, "cannot look up a route");
     }
-    (void)!nlsock_send_request(sock, request, parse_route_reply,
-                               ret); /* An error means that there is no route. */
+    (void)route_look_up(sock, &(struct route_query){.to = *to},
+                        ret); /* An error means that there is no route. */
     return 0;
 }
 

@@ -83,10 +83,10 @@ static unsigned get_backend_slot_table_index(const struct balance_service *servi
  * cluster node on the same link, or if the service is in mode direct.
  */
 static uint16_t compute_backend_flags(const struct balance *balance, const struct balance_service *service,
-                                      const struct balance_backend *backend, const struct route *route)
+                                      const struct balance_backend *backend, const struct found_route *route)
 {
-    bool is_node_on_link =
-        backend->node && route->on_link && nodes_is_interface_mac_registered(balance, route->ifindex);
+    bool is_node_on_link = backend->node && route->exists && !route->has_gateway &&
+                           nodes_is_interface_mac_registered(balance, (unsigned)route->ifindex);
     uint16_t flags = 0;
 
     if (backend->takes) {
@@ -104,7 +104,7 @@ static uint16_t compute_backend_flags(const struct balance *balance, const struc
     if (service->sticky) {
         flags |= BACKEND_STICKY;
     }
-    if (route->local) {
+    if (route->is_local) {
         flags |= BACKEND_LOCAL;
     } else if (is_node_on_link) {
         flags |= BACKEND_LINK | BACKEND_NODE;
@@ -170,7 +170,7 @@ struct first_backends
 static int add_backend_entries(struct balance *balance, const struct balance_service *service,
                                const struct balance_backend *backend, struct first_backends firsts[2])
 {
-    struct route route;
+    struct found_route route;
     int err = route_find(&backend->at.addr, &route);
     if (err < 0) {
         return err;
@@ -178,23 +178,23 @@ static int add_backend_entries(struct balance *balance, const struct balance_ser
 
     const __u64 id = slots_compute_backend_id(&backend->at, service->seed);
     struct first_backends *first = &firsts[get_family_index(backend->at.addr.family)];
-    if (route.local && !first->local) {
+    if (route.is_local && !first->local) {
         first->local = id;
     }
-    if (!route.local && backend->takes && !first->remote) {
+    if (!route.is_local && backend->takes && !first->remote) {
         first->remote = id;
     }
     if (service->direct) {
         balance->has_direct = true;
     }
-    if (!route.local) {
-        uint32_t mtu = interface_read_mtu(route.ifindex);
+    if (!route.is_local) {
+        uint32_t mtu = interface_read_mtu((unsigned)route.ifindex);
         if (mtu && (!balance->mtu || mtu < balance->mtu)) {
             balance->mtu = mtu;
         }
     }
 
-    struct backend_value value = {.ifindex = route.ifindex,
+    struct backend_value value = {.ifindex = (unsigned)route.ifindex,
                                   .port = htons(backend->at.port),
                                   .table = get_backend_slot_table_index(service, backend->at.addr.family)};
     value.flags = compute_backend_flags(balance, service, backend, &route);

@@ -10,6 +10,7 @@
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 
+#define LOOKUP_REQUEST_BYTES 96
 #define IPV4_MULTICAST_FIRST_OCTET 224
 #define IPV4_LOOPBACK_OCTET 127
 #define IPV6_MULTICAST_OCTET 0xff
@@ -209,80 +210,79 @@ int route_read_main_table(struct route_list *ret_list, struct gateways *ret_ipv4
 
 /* ------------------------------------------------------------------ the route lookup for one packet */
 
-static bool store_next_hop(void *ud, const struct nlmsghdr *message)
+static bool store_found_route(void *ud, const struct nlmsghdr *message)
 {
-    struct next_hop *hop = ud;
+    struct found_route *found = ud;
     struct parsed_route route;
 
     if (nlparse_route(message, &route)) {
-        hop->ifindex = route.hops[0].ifindex;
-        hop->via = route.hops[0].gateway;
+        *found = (struct found_route){.exists = route.header.rtm_type == RTN_LOCAL ||
+                                                route.header.rtm_type == RTN_UNICAST,
+                                      .is_local = route.header.rtm_type == RTN_LOCAL,
+                                      .has_gateway = route.hops[0].has_gateway,
+                                      .gateway = route.hops[0].gateway,
+                                      .ifindex = route.hops[0].ifindex,
+                                      .table = route.table};
     }
     return false;
 }
 
-static int put_route_lookup_attributes(struct nl_msg *request, const struct route_packet *packet)
+static bool put_query(struct nl_msg *request, const struct route_query *query)
 {
-    if (nlsock_put_addr(request, RTA_DST, &packet->to) < 0) {
-        return -EMSGSIZE;
+    if (query->from.family != 0 && nlsock_put_addr(request, RTA_SRC, &query->from) < 0) {
+        return false;
     }
-    if (nlsock_put_addr(request, RTA_SRC, &packet->from) < 0) {
-        return -EMSGSIZE;
+    if (query->incoming_ifindex != 0 &&
+        nla_put_u32(request, RTA_IIF, (uint32_t)query->incoming_ifindex) < 0) {
+        return false;
     }
-    if (packet->incoming_ifindex != 0 &&
-        nla_put_u32(request, RTA_IIF, (uint32_t)packet->incoming_ifindex) < 0) {
-        return -EMSGSIZE;
+    if (query->outgoing_ifindex != 0 &&
+        nla_put_u32(request, RTA_OIF, (uint32_t)query->outgoing_ifindex) < 0) {
+        return false;
     }
-    return 0;
+    return nlsock_put_addr(request, RTA_DST, &query->to) == 0;
+}
+
+int route_look_up(struct nl_sock *sock, const struct route_query *query, struct found_route *ret)
+{
+    const struct rtmsg header = {.rtm_family = socket_family(query->to.family),
+                                 .rtm_dst_len = addr_bits(&query->to),
+                                 .rtm_src_len = query->from.family != 0 ? addr_bits(&query->from) : 0};
+    AUTO_NLMSG struct nl_msg *request =
+        nlsock_new_sized_message(LOOKUP_REQUEST_BYTES, RTM_GETROUTE, 0, &header, sizeof header);
+
+    *ret = (struct found_route){};
+    if (request == NULL || !put_query(request, query)) {
+        return -ENOMEM;
+    }
+    if (sock == nullptr) {
+        return nlsock_send_query(NETLINK_ROUTE, request, store_found_route, ret);
+    }
+    return nlsock_send_request(sock, request, store_found_route, ret);
 }
 
 int route_look_up_next_hop(void *arg)
 {
     struct route_packet *packet = arg;
-    const struct rtmsg header = {
-        .rtm_family = socket_family(packet->to.family),
-        .rtm_dst_len = addr_bits(&packet->to),
-        .rtm_src_len = addr_bits(&packet->to),
-    };
-    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETROUTE, 0, &header, sizeof header);
+    const struct route_query query = {
+        .from = packet->from, .to = packet->to, .incoming_ifindex = packet->incoming_ifindex};
+    struct found_route route;
 
-    packet->hop = (struct next_hop){0};
-    if (request == NULL) {
-        return -ENOMEM;
-    }
-    if (put_route_lookup_attributes(request, packet) < 0) {
-        return -ENOMEM;
-    }
-    return nlsock_send_query(NETLINK_ROUTE, request, store_next_hop, &packet->hop);
-}
-
-/* ------------------------------------------------------------------ the local route of an address */
-
-static bool store_whether_local(void *ud, const struct nlmsghdr *message)
-{
-    bool *is_local = ud;
-    struct parsed_route route;
-
-    if (!nlparse_route(message, &route)) {
-        return false;
-    }
-    /* A bypass route hides every local route from this lookup, and comes with one of its own. */
-    bool is_bypass = route.table == BYPASS_TABLE_BASE + (uint32_t)route.hops[0].ifindex;
-    *is_local = route.header.rtm_type == RTN_LOCAL || is_bypass;
-    return false;
+    int err = route_look_up(nullptr, &query, &route);
+    packet->hop = (struct next_hop){.ifindex = route.ifindex, .via = route.gateway};
+    return err;
 }
 
 bool route_is_local(const struct addr *addr, int ifindex)
 {
-    const struct rtmsg header = {.rtm_family = socket_family(addr->family), .rtm_dst_len = addr_bits(addr)};
-    AUTO_NLMSG struct nl_msg *request = nlsock_new_message(RTM_GETROUTE, 0, &header, sizeof header);
-    bool is_local = false;
+    struct found_route route;
 
-    if (request == NULL || nlsock_put_addr(request, RTA_DST, addr) < 0 ||
-        nla_put_u32(request, RTA_OIF, (uint32_t)ifindex) < 0) {
+    if (route_look_up(nullptr, &(struct route_query){.to = *addr, .outgoing_ifindex = ifindex}, &route) !=
+        0) {
         return false;
     }
-    return nlsock_send_query(NETLINK_ROUTE, request, store_whether_local, &is_local) == 0 && is_local;
+    /* A bypass route hides every local route from this lookup, and comes with one of its own. */
+    return route.is_local || route.table == BYPASS_TABLE_BASE + (uint32_t)route.ifindex;
 }
 
 /* ------------------------------------------------------------------ the table of a VRF */

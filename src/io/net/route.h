@@ -88,6 +88,32 @@ struct gateways
 [[nodiscard]] int route_read_main_table(struct route_list *ret_list, struct gateways *ret_ipv4,
                                         struct gateways *ret_ipv6);
 
+/* The packet whose route is looked up. Only `to` is required. */
+struct route_query
+{
+    struct addr from; /* An IPv4 source must be local, unless the packet is incoming. */
+    struct addr to;
+    int incoming_ifindex;
+    int outgoing_ifindex;
+};
+
+struct found_route
+{
+    bool exists;
+    bool is_local;
+    bool has_gateway;
+    struct addr gateway; /* The address has family 0 if there is no gateway of the route's own family. */
+    int ifindex;
+    uint32_t table;
+};
+
+struct nl_sock;
+
+/* Looks up a route as `ip route get` does, which needs no rtnl lock. If `sock` is null, the call opens its
+ * own. Returns 0, or -errno and a zeroed result. Each type of route that rejects packets has its own error.
+ */
+int route_look_up(struct nl_sock *sock, const struct route_query *query, struct found_route *ret);
+
 /* The input and output of route_look_up_next_hop(): an outgoing packet with a local source, or an incoming
  * IPv4 packet. */
 struct route_packet

@@ -4,20 +4,11 @@
 /* Looks up many routes as `ip route get` does. A finder caches the kernel's replies, so it must live only for
  * one pass. The calls block, so the event loop must not make them. */
 
-#include "base/addr.h"
+#include "io/net/route.h"
 
 #define AUTO_ROUTE_FINDER CLEANUP(route_finder_close)
 
 struct route_finder;
-
-struct found_route
-{
-    bool exists;
-    bool is_local;
-    bool has_gateway;
-    struct addr gateway; /* The address has family 0 if there is no gateway of the route's own family. */
-    int ifindex;
-};
 
 /* Returns 0 or -errno. */
 [[nodiscard]] int route_finder_open(struct route_finder **ret);
