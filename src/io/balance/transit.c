@@ -17,7 +17,7 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
-#include "io/net/masquerade.h"
+#include "io/net/conntrack.h"
 
 #define PORT_TRIES 16
 #define ADOPTION_TIMEOUT_NS 1000000000ull /* time allowed for the conntrack dump after a VIP has arrived */
@@ -235,7 +235,7 @@ int balance_adopt_masqueraded_flows(struct balance *balance)
             continue;
         }
         const struct addr vip = fence_key_to_addr(&key);
-        int err = masquerade_list_connections(&vip, adopt_masqueraded_flow, balance);
+        int err = conntrack_for_each_masquerade(&vip, adopt_masqueraded_flow, balance);
         (void)bpf_map_delete_elem(moving_fd, &key); /* An entry that remains expires by itself. */
         if (err) {
             return fence_set_error_if_failed(err, "connections that this host masquerades may be lost");

@@ -12,7 +12,8 @@
 #include "base/file.h"
 #include "io/net/nlsock.h"
 
-/* This bit of CTA_FILTER_ORIG_FLAGS selects by protocol. The kernel's headers do not export it. */
+/* The kernel's headers do not export these bits of CTA_FILTER_ORIG_FLAGS. */
+#define FILTER_FLAG_DESTINATION 2
 #define FILTER_FLAG_PROTOCOL 8
 
 #define CONNTRACK_COUNT_FILE "/proc/sys/net/netfilter/nf_conntrack_count"
@@ -60,28 +61,37 @@ static bool delete_if_selected(void *ud, const struct nlmsghdr *message)
     return true;
 }
 
-/* Appends a filter, so that the kernel dumps only one protocol. Kernels before 5.8 ignore it. */
-static int put_protocol_filter(struct nl_msg *request, uint8_t number)
+/* Makes the kernel dump only the entries whose original tuple has a certain value. */
+struct dump_filter
+{
+    uint32_t flag;
+    int nest; /* the attribute of the tuple that contains the value */
+    int type;
+    const void *value;
+    int size;
+};
+
+static int put_filter(struct nl_msg *request, const struct dump_filter *filter)
 {
     struct nlattr *tuple = nla_nest_start(request, CTA_TUPLE_ORIG);
-    struct nlattr *protocol = nla_nest_start(request, CTA_TUPLE_PROTO);
+    struct nlattr *part = nla_nest_start(request, filter->nest);
 
-    if (tuple == NULL || protocol == NULL || nla_put_u8(request, CTA_PROTO_NUM, number) < 0) {
+    if (tuple == NULL || part == NULL || nla_put(request, filter->type, filter->size, filter->value) < 0) {
         return -EMSGSIZE;
     }
-    nla_nest_end(request, protocol);
+    nla_nest_end(request, part);
     nla_nest_end(request, tuple);
 
-    struct nlattr *filter = nla_nest_start(request, CTA_FILTER);
-    if (filter == NULL || nla_put_u32(request, CTA_FILTER_ORIG_FLAGS, FILTER_FLAG_PROTOCOL) < 0) {
+    struct nlattr *flags = nla_nest_start(request, CTA_FILTER);
+    if (flags == NULL || nla_put_u32(request, CTA_FILTER_ORIG_FLAGS, filter->flag) < 0) {
         return -EMSGSIZE;
     }
-    nla_nest_end(request, filter);
+    nla_nest_end(request, flags);
     return 0;
 }
 
-static int dump_entries(uint8_t family, uint8_t protocol,
-                        bool (*on_entry)(void *ud, const struct nlmsghdr *message), void *ud)
+/* `filter` may be null. Kernels before 5.8 ignore it. */
+static int dump_filtered(uint8_t family, const struct dump_filter *filter, nlsock_handler *on_entry, void *ud)
 {
     const struct nfgenmsg header = {.nfgen_family = socket_family(family), .version = NFNETLINK_V0};
     AUTO_NLMSG struct nl_msg *request = nlsock_new_message(NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET,
@@ -89,11 +99,21 @@ static int dump_entries(uint8_t family, uint8_t protocol,
     if (request == NULL) {
         return -ENOMEM;
     }
-    int err = put_protocol_filter(request, protocol);
-    if (err < 0) {
-        return err;
+    if (filter != nullptr && put_filter(request, filter) < 0) {
+        return -EMSGSIZE;
     }
     return nlsock_send_query(NETLINK_NETFILTER, request, on_entry, ud);
+}
+
+static int dump_entries(uint8_t family, uint8_t protocol, nlsock_handler *on_entry, void *ud)
+{
+    const struct dump_filter filter = {.flag = FILTER_FLAG_PROTOCOL,
+                                       .nest = CTA_TUPLE_PROTO,
+                                       .type = CTA_PROTO_NUM,
+                                       .value = &protocol,
+                                       .size = sizeof protocol};
+
+    return dump_filtered(family, &filter, on_entry, ud);
 }
 
 static int delete_entries(uint8_t family, uint8_t protocol, conntrack_filter *filter, void *ud)
@@ -204,4 +224,61 @@ int conntrack_find_translated_destinations(struct conntrack_destination *destina
         }
     }
     return 0;
+}
+
+/* ---------------------------------------------------------------- Translated sources */
+
+struct masquerade_search
+{
+    const struct addr *server;
+    masquerade_cb *cb;
+    void *ud;
+};
+
+/* Reports a conntrack entry to the search's callback if the entry has source NAT and no destination NAT. */
+static bool report_if_masqueraded(void *ud, const struct nlmsghdr *message)
+{
+    const struct masquerade_search *search = ud;
+    struct parsed_tuple original;
+    struct parsed_tuple reply;
+
+    if (!nlparse_conntrack(message, &original, &reply)) {
+        return true;
+    }
+    if (original.protocol != IPPROTO_UDP && original.protocol != IPPROTO_TCP) {
+        return true;
+    }
+    if (!addr_equal(&original.destination.addr, search->server)) {
+        return true;
+    }
+    if (!endpoint_equal(&reply.source, &original.destination) ||
+        endpoint_equal(&original.source, &reply.destination)) {
+        return true;
+    }
+    const struct masquerade connection = {
+        .client = original.source,
+        .seen = reply.destination,
+        .server = original.destination,
+        .udp = original.protocol == IPPROTO_UDP,
+    };
+    search->cb(search->ud, &connection);
+    return true;
+}
+
+int conntrack_for_each_masquerade(const struct addr *server, masquerade_cb *cb, void *ud)
+{
+    const struct dump_filter filter = {.flag = FILTER_FLAG_DESTINATION,
+                                       .nest = CTA_TUPLE_IP,
+                                       .type = CTA_IP_V4_DST,
+                                       .value = server->bytes,
+                                       .size = sizeof(struct in_addr)};
+    struct masquerade_search search = {.server = server, .cb = cb, .ud = ud};
+
+    if (conntrack_is_empty()) {
+        return 0;
+    }
+    /* For IPv6 the kernel inverts the filter, and would dump the connections to all other addresses. */
+    int err = dump_filtered(server->family, server->family == 4 ? &filter : nullptr, report_if_masqueraded,
+                            &search);
+    return MIN(err, 0);
 }

@@ -44,4 +44,18 @@ struct conntrack_destination
 [[nodiscard]] int conntrack_find_translated_destinations(struct conntrack_destination *destinations,
                                                          size_t n);
 
+/* One TCP or UDP connection with source NAT, such as Docker's MASQUERADE rule applies. */
+struct masquerade
+{
+    struct endpoint client; /* the client's address and port before NAT */
+    struct endpoint seen;   /* the client's address and port after NAT, as other hosts see them */
+    struct endpoint server;
+    bool udp;
+};
+
+typedef void masquerade_cb(void *ud, const struct masquerade *connection);
+
+/* Calls `cb` for each connection to `server` that has source NAT. Returns 0 or -errno. */
+[[nodiscard]] int conntrack_for_each_masquerade(const struct addr *server, masquerade_cb *cb, void *ud);
+
 #endif

@@ -1,4 +1,4 @@
-/* Tests that io/net/masquerade lists the connections whose source address netfilter translates on a router.
+/* Tests that io/net/conntrack lists the connections whose source address netfilter translates on a router.
  * Needs root. */
 
 #include <setjmp.h>
@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "balance_bed.h"
-#include "io/net/masquerade.h"
+#include "io/net/conntrack.h"
 
 enum
 {
@@ -40,7 +40,7 @@ static struct connection_list list_masqueraded_connections(const char *server)
     struct addr addr;
     assert_int_equal(addr_parse(server, &addr), 0);
     bed_enter(bed_hosts[ROUTER]);
-    assert_int_equal(masquerade_list_connections(&addr, collect_connection, &seen), 0);
+    assert_int_equal(conntrack_for_each_masquerade(&addr, collect_connection, &seen), 0);
     return seen;
 }
 
