@@ -139,12 +139,19 @@ static void start_flow_scan(struct move_cleanup *cleanup)
     const struct context *context = cleanup->context;
     const struct mirror *mirror = netlink_mirror(context->netlink);
     struct stale_flows_input *input = &cleanup->scan.input;
+    uint64_t has_service[VIPS_MAX / 64] = {};
 
+    FOR_FIRST(service, context->table->services, context->table->services_end) {
+        FOR_FIRST(slot, service->vips, service->n_vips) {
+            bitset_assign(has_service, *slot, true);
+        }
+    }
     input->n_vips = 0;
     FOR_USED_VIPS(slot, vip, context->table) {
         input->vips[input->n_vips++] = (struct moved_vip){.addr = addr_without_zone(&vip->address.addr),
                                                           .slot = (uint16_t)slot,
-                                                          .movement = cleanup->movements[slot]};
+                                                          .movement = cleanup->movements[slot],
+                                                          .has_service = bitset_test(has_service, slot)};
         cleanup->movements[slot] = MOVEMENT_NONE;
     }
     input->n_host_addrs = 0;

@@ -185,7 +185,8 @@ int stale_flows_delete(struct stale_flows_input *input)
     return ipv4_err < 0 ? ipv4_err : ipv6_err;
 }
 
-/* The VIPs of a subnet share their route, so one request serves thousands of them. */
+/* The VIPs of a subnet share their route, so one request serves thousands of them. The few VIPs of services
+ * get a request each, because their local connections must outlive the move even if each has a host route. */
 int stale_flows_reroute(struct stale_flows_input *input)
 {
     struct prefix done = {.len = IPV6_SUBNET_BITS};
@@ -196,7 +197,7 @@ int stale_flows_reroute(struct stale_flows_input *input)
     qsort(input->vips, input->n_vips, sizeof input->vips[0], compare_vips);
     FOR_FIRST(vip, input->vips, input->n_vips) {
         if (vip->addr.family != 6 || vip->movement != MOVEMENT_ARRIVED ||
-            prefix_contains(&done, &vip->addr)) {
+            (!vip->has_service && prefix_contains(&done, &vip->addr))) {
             continue;
         }
         done.addr = vip->addr;

@@ -19,6 +19,7 @@ struct moved_vip
     struct addr addr;
     uint16_t slot;
     enum vip_movement movement;
+    bool has_service;
 };
 
 /* The load balancer carries a service's flows to the next owner, and needs their conntrack entries for that.

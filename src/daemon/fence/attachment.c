@@ -173,9 +173,6 @@ static struct place visit_by_name(const struct attachment_round *round, const st
 /* No VIP is there, but what this host's own processes send to one. */
 static void visit_lo(struct attachment_round *round, bool known)
 {
-    if (round->balance) {
-        balance_refresh_ipv6_routes(round->balance);
-    }
     if (round->balance && balance_check_attached(round->balance, "lo") != 0 && balance_attach(round->balance, "lo") != 0 && !known &&
         round->n_others < OTHERS_PER_ROUND) {
         struct place *place = &round->others[round->n_others++]; /* told once */

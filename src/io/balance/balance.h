@@ -178,10 +178,6 @@ int balance_close(struct balance *balance, bool remove);
  * Returns 0 if they do, else FENCE_ABSENT, FENCE_BEHIND, -ENODEV or another negative errno. */
 [[nodiscard]] int balance_check_attached(const struct balance *balance, const char *dev);
 
-/* Makes open sockets of this host look up their routes again after IPv6 VIPs have moved here. Call it once a
- * second. */
-void balance_refresh_ipv6_routes(struct balance *balance);
-
 /* Returns whether a VIP has moved here since the last balance_adopt_masqueraded_flows(). */
 bool balance_has_arrived_vips(const struct balance *balance);
 /* Takes over the open connections of masqueraded clients behind this host, such as containers, to VIPs that

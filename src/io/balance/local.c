@@ -114,38 +114,3 @@ bool balance_serves_local_clients(const struct balance *balance)
 {
     return balance->cgroup_links[0] > 0;
 }
-
-/*
- * Linux keeps using the cached route of an open socket after its IPv6 destination has moved to this host,
- * and neighbour discovery for that destination soon fails. Adding and removing a route invalidates the
- * cache. This is done in two rounds, because the VIP may be added to its interface just after the first
- * round has begun.
- */
-#define ROUTE_REFRESH_ROUNDS 2
-
-void local_schedule_route_refresh(struct balance *balance)
-{
-    atomic_store(&balance->n_route_refreshes, ROUTE_REFRESH_ROUNDS);
-}
-
-void balance_refresh_ipv6_routes(struct balance *balance)
-{
-    unsigned left = atomic_load(&balance->n_route_refreshes);
-    if (left == 0) {
-        return;
-    }
-    if (!atomic_compare_exchange_strong(&balance->n_route_refreshes, &left, left - 1)) {
-        return; /* Another VIP has just arrived. The next call refreshes all routes. */
-    }
-    int fd = MAP_FD(balance, places);
-    struct fence_key key, next;
-    struct place place;
-    for (const struct fence_key *last = NULL; bpf_map_get_next_key(fd, last, &next) == 0; last = &key) {
-        key = next;
-        if (key.family == 6 && bpf_map_lookup_elem(fd, &key, &place) == 0 && place.state == PLACE_HERE &&
-            place.ifindex) {
-            const struct addr vip = fence_key_to_addr(&key);
-            route_invalidate_cached(&vip, place.ifindex);
-        }
-    }
-}

@@ -70,10 +70,8 @@ struct balance
     uint32_t safe_frame_size;
     uint64_t netns;
 
-    bool has_pending_resets;       /* the result of balance_has_pending_resets() */
-    uint64_t held_ipv6_hash;       /* hash of the IPv6 VIPs that this node holds */
-    atomic_uint n_route_refreshes; /* remaining rounds of balance_refresh_ipv6_routes() */
-    atomic_bool has_arrivals;      /* the result of balance_has_arrived_vips() */
+    bool has_pending_resets;  /* the result of balance_has_pending_resets() */
+    atomic_bool has_arrivals; /* the result of balance_has_arrived_vips() */
 
     /* The ring buffer of flow events, and the arguments of the running balance_poll_flow_events(). */
     struct ring_buffer *ring;
@@ -161,9 +159,6 @@ void neighbours_expire(const struct balance *balance);
  * sticky service. */
 void sticky_update_flow(const struct balance *balance, const struct tuple *key, const struct flow_value *flow,
                         const struct backend_value *backend, bool is_open);
-
-/* Makes open sockets look up their route to an IPv6 address again. */
-void route_invalidate_cached(const struct addr *to, unsigned ifindex);
 
 /* Returns whether an interface is a port of a bridge, bond or similar master. The master has the addresses
  * and receives the packets. */
@@ -303,9 +298,5 @@ void local_attach_programs(struct balance *balance, int root_fd);
 
 /* Opens the root of the cgroup v2 hierarchy. Returns a descriptor that the caller owns, or -1. */
 int local_open_cgroup_root(void);
-
-/* Makes the next calls of balance_refresh_ipv6_routes() refresh the routes to the IPv6 VIPs that this node
- * holds. */
-void local_schedule_route_refresh(struct balance *balance);
 
 #endif

@@ -14,19 +14,6 @@
 #include "io/net/nlparse.h"
 #include "io/net/nlsock.h"
 
-/* Builds a netlink request to get, add or delete the host route to `to`. Returns NULL if out of memory. */
-static struct nl_msg *build_route_request(int type, int flags, struct rtmsg header, const struct addr *to)
-{
-    header.rtm_family = socket_family(to->family);
-    header.rtm_dst_len = addr_bits(to);
-
-    struct nl_msg *request = nlsock_new_message(type, flags, &header, sizeof header);
-    if (request != NULL && nlsock_put_addr(request, RTA_DST, to) < 0) {
-        nlsock_free_message(&request);
-    }
-    return request;
-}
-
 /* The event loop may call this function, because the kernel looks up a single route without its rtnl lock. */
 int route_find(const struct addr *to, struct found_route *ret)
 {
@@ -84,24 +71,4 @@ bool interface_is_bridge_or_bond_port(unsigned ifindex)
 
     return nlsock_send_query(NETLINK_ROUTE, request, parse_port_status_from_link_reply, &is_port) == 0 &&
            is_port;
-}
-
-static bool add_or_delete_host_route(uint16_t type, uint16_t flags, const struct addr *to, unsigned ifindex)
-{
-    const struct rtmsg header = {
-        .rtm_table = RT_TABLE_MAIN, .rtm_protocol = RTPROT_STATIC, .rtm_type = RTN_UNICAST};
-    AUTO_NLMSG struct nl_msg *request = build_route_request(type, flags, header, to);
-
-    if (request == NULL || nla_put_u32(request, RTA_OIF, ifindex) < 0) {
-        return false;
-    }
-    return nlsock_send_change(request, NULL) == 0;
-}
-
-void route_invalidate_cached(const struct addr *to, unsigned ifindex)
-{
-    /* If adding fails, a host route may already exist, and vipd must not delete that one. */
-    if (add_or_delete_host_route(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, to, ifindex)) {
-        (void)add_or_delete_host_route(RTM_DELROUTE, 0, to, ifindex);
-    }
 }

@@ -279,9 +279,6 @@ static int add_vip_entries(struct balance *balance, const struct balance_service
     if (place.state == PLACE_HERE && !(previous && previous->state == PLACE_HERE)) {
         transit_schedule_flow_adoption(balance, &key);
     }
-    if (key.family == 6 && place.state == PLACE_HERE) {
-        balance->held_ipv6_hash += slot_mix_bits(key.addr[0] + slot_mix_bits(key.addr[1]));
-    }
     int err = shadow_map_add(&balance->places, &key, &place);
     if (err) {
         return err;
@@ -623,8 +620,6 @@ static int update_service_maps(struct balance *balance, const struct balance_ser
 
 int balance_set_services(struct balance *balance, const struct balance_service *services, size_t n)
 {
-    const uint64_t old_ipv6_hash = balance->held_ipv6_hash;
-
     for (struct shadow_map *map = balance->maps; map <= &balance->places; map++) {
         shadow_map_discard(map);
     }
@@ -636,15 +631,11 @@ int balance_set_services(struct balance *balance, const struct balance_service *
     balance->has_direct = false;
     balance->has_pending_resets = false;
     balance->mtu = 0;
-    balance->held_ipv6_hash = 0;
 
     int err = update_service_maps(balance, services, n);
 
     /* Even after an error some maps may have changed, so the eBPF programs must drop their cached lookups. */
     balance->changes++;
-    if (balance->held_ipv6_hash != old_ipv6_hash) {
-        local_schedule_route_refresh(balance);
-    }
     int settings_err = write_settings_map(balance);
     return err ? err : settings_err;
 }
@@ -692,8 +683,5 @@ int balance_set_vip_state(struct balance *balance, const struct addr *vip, enum 
     }
     *written = place;
     balance->changes++;
-    if (vip->family == 6 && state == BALANCE_HERE) {
-        local_schedule_route_refresh(balance);
-    }
     return write_settings_map(balance);
 }
