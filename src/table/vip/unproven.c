@@ -5,15 +5,24 @@
 #include "table/service/service_pool.h"
 #include "table/vip/readiness.h"
 
+static bool has_working_backend(const struct service *service, unsigned family)
+{
+    uint32_t pool =
+        service_get_backends_of_family(service, family) & service_get_non_draining_backends(service);
+
+    return (pool & ~service_get_recorded_failures(service)) != 0;
+}
+
 static bool has_working_service(const struct table *table, const struct vip *vip)
 {
-    const struct service *service = table_service_of_vip(table, (int)(vip - table->vips));
-
-    if (service == nullptr) {
-        return false;
+    FOR_FIRST(service, table->services, table->services_end) {
+        FOR_FIRST(member, service->vips, service->n_vips) {
+            if (*member == vip - table->vips && has_working_backend(service, vip->address.addr.family)) {
+                return true;
+            }
+        }
     }
-    const struct service_health health = {.failing = service_get_recorded_failures(service)};
-    return !service_all_backends_failed(service, &health, vip->address.addr.family);
+    return false;
 }
 
 static bool are_clients_answered(const struct table *table, const struct vip *vip)

@@ -897,7 +897,7 @@ static void test_a_working_service_refutes_a_check_that_has_never_passed(void **
     assert_false(serving_find_condition(table, 0, &fault));
 
     table->services[0].backends[0].has_failed = true;
-    table->services[0].backends[1].has_failed = true;
+    table->services[0].backends[1].draining = true;
     assert_true(serving_find_condition(table, 0, &fault));
     assert_int_equal(fault.kind, CONDITION_CHECK_FAILS);
     close_bench(bench);
