@@ -140,6 +140,7 @@ static struct harm judge_backends(const struct api_call *call, const struct serv
     struct harm harm = {.level = pool != 0 ? HARM_UNKNOWN : HARM_NONE};
     const char *example = "";
     uint32_t failing = 0;
+    bool has_never_passed = false;
 
     FOR_BITS(i, pool) {
         const struct api_backend_report *backend = api_find_backend_report(report, &service->backends[i].at);
@@ -149,13 +150,14 @@ static struct harm judge_backends(const struct api_call *call, const struct serv
         }
         if (backend->failing) {
             failing |= UINT32_C(1) << i;
+            has_never_passed |= backend->has_never_passed;
             harm.level = failing == pool ? HARM_LIKELY : HARM_SUSPECTED;
             example = api_format(call, " (%s: %s)", SERVICE_ENDPOINT_TEXT(&backend->at), backend->why);
         } else if (has_bit(used, i)) {
             return (struct harm){.level = HARM_NONE};
         }
     }
-    if (failing != 0 && service_all_backends_failed(service, &health, family)) {
+    if (has_never_passed || (failing != 0 && service_all_backends_failed(service, &health, family))) {
         harm.level = HARM_CERTAIN;
     }
     harm.subject = service->name;

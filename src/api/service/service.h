@@ -28,6 +28,7 @@ struct api_backend_report
     bool says_unknown;        /* It fails a role check with the answer `unknown`. */
     int64_t since_ms;         /* Unix time at which `verdict` last changed, or 0 if unknown */
     bool failing;             /* true if the last check failed, so that `verdict` may change soon */
+    bool has_never_passed;    /* It keeps failing a changed check, which its answers to clients refute. */
     uint32_t open;            /* open connections through the reporting node */
     uint32_t rate;            /* new connections per second */
     uint32_t unanswered;      /* open connections without a response from the backend, if there are many */

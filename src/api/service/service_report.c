@@ -132,12 +132,12 @@ const struct value *api_encode_service_report(struct value_arena *arena, const c
             value_row(arena,
                       "at %s, verdict %u, since_ms %jd, failing %d, open %u, rate %u, unanswered %u, "
                       "lacks_route %d, silent_since_ms %jd, silence_doubtful %d?, unproven %d?, hung %d?, "
-                      "replica %d?, unknown %d?, why %s",
+                      "replica %d?, unknown %d?, never_passed %d?, why %s",
                       service_format_endpoint(&backend->at, endpoint), backend->verdict, backend->since_ms,
                       backend->failing, backend->open, backend->rate, backend->unanswered,
                       backend->lacks_route, backend->silent_since_ms, backend->is_silence_doubtful,
                       backend->is_unproven, backend->is_hung, backend->says_replica, backend->says_unknown,
-                      backend->why));
+                      backend->has_never_passed, backend->why));
     }
     value_put(arena, args, "backends", rows);
     return args;
@@ -170,6 +170,7 @@ static bool parse_backend_report(const struct value *row, struct api_backend_rep
     ret->says_replica = value_get_bool(row, "replica", false);
     ret->says_unknown = value_get_bool(row, "unknown", false);
     ret->is_hung = value_get_bool(row, "hung", false);
+    ret->has_never_passed = value_get_bool(row, "never_passed", false);
     ret->is_unproven = value_get_bool(row, "unproven", false);
     memcpy(ret->why, why, MIN(len, sizeof ret->why - 1));
     return service_parse_endpoint(value_get_string(row, "at", ""), &ret->at);

@@ -170,6 +170,29 @@ static void diagnose_unanswered_connections(const struct api_call *call, int slo
     }
 }
 
+static void diagnose_unproven_check(const struct api_call *call, int slot)
+{
+    const struct service *service = &call->table->services[slot];
+    const struct api_service_report *report = api_get_primary_service_report(call, slot);
+
+    if (report == nullptr) {
+        return;
+    }
+    FOR_FIRST(backend, report->backends, report->n) {
+        if (backend->has_never_passed) {
+            const struct finding finding = {.cause = PROBLEM_CHECK_FAILING,
+                                            .is_derived = true,
+                                            .command =
+                                                api_format(call, "vipctl service show %s", service->name)};
+
+            api_add_finding(
+                call, api_format(call, "service %s answers its clients, but %s", service->name, backend->why),
+                &finding);
+            return;
+        }
+    }
+}
+
 /* Adds a problem if the open connections of all services fill more than 90% of the flow table. Every node
  * that may hold a service's VIP tracks all connections, in a table of the same size. */
 static void diagnose_flow_table_usage(const struct api_call *call)
@@ -216,6 +239,7 @@ void api_add_service_findings(const struct api_call *call)
     for (int slot = 0; slot < call->table->services_end; slot++) {
         if (call->table->services[slot].name[0] != '\0') {
             diagnose_unanswered_connections(call, slot);
+            diagnose_unproven_check(call, slot);
         }
     }
     if (call->table->services_end > 0 && api_get_first_problem(call, CATEGORY_SERVICES) == NULL) {

@@ -73,6 +73,13 @@ bool backend_health_add_result(struct backend_health *health, const struct check
         rise = 1; /* One pass is enough for a new backend, so that it is used soon. */
     }
     health->has_last_run_failed = result->outcome != CHECK_PASSED;
+    if (result->is_refuted && health->has_last_run_failed && damping->verdict == DAMPING_PASSES) {
+        health->n_refuted_runs = (uint8_t)MIN(health->n_refuted_runs + 1, UINT8_MAX);
+        text_format(health->why, sizeof health->why, "the changed check has never passed: %s",
+                    result->detail);
+        return false;
+    }
+    health->n_refuted_runs = 0;
     bool has_changed;
     if (check->role) {
         uint8_t fall = result->outcome == CHECK_DENIED ? 1 : check->fall;

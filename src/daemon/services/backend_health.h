@@ -13,11 +13,15 @@
 #include "ownership/holder/damping.h"
 #include "table/service/service.h"
 
+/* After so many refuted runs, a changed check is reported as never having passed. */
+constexpr uint8_t REFUTED_RUNS_MIN = 3;
+
 struct backend_health
 {
     struct damping damping;
     bool has_last_run_failed;
-    uint8_t n_silent_runs; /* consecutive runs of a UDP check that passed because nothing refused them */
+    uint8_t n_silent_runs;  /* consecutive runs of a UDP check that passed because nothing refused them */
+    uint8_t n_refuted_runs; /* consecutive failed runs that have not counted */
     struct api_backend_checks counters;
     char why[API_BACKEND_WHY_SIZE];
 };
@@ -28,6 +32,7 @@ struct backend_result
     enum check_outcome outcome;
     const char *detail;
     int64_t now_ms;
+    bool is_refuted;     /* The changed check has never passed, and the backend answers its clients. */
     bool is_last_resort; /* All backends of its address family count as failed. */
 
     /*

@@ -16,6 +16,7 @@
 /* A new node has loaded its programs, and has a lease, by this time after its admission. */
 #define JOIN_MS 3000
 #define RESTING_PAUSE_MS 1000u /* the longest pause between two checks of a resting backend */
+#define ANSWER_VALID_S 10u /* A client's connection refutes a check that has never passed for this long. */
 
 struct checked_backend
 {
@@ -68,6 +69,7 @@ struct checked_service
     enum service_mode mode;
     struct checked_backend *backends[BACKENDS_MAX];
     struct silence_trial trial;
+    bool is_check_unproven; /* The check has been changed, and has not passed on any backend since. */
 };
 
 struct backends
@@ -190,6 +192,16 @@ static bool awaits_record_of_role(const struct checked_backend *backend)
     return (unrecorded & service_get_backends_of_family(service, backend->status.at.addr.family)) != 0;
 }
 
+/* A check that has never passed is more likely wrong than a backend that answers its clients. */
+static bool is_refuted_by_clients(const struct checked_backend *backend)
+{
+    const struct backend_silence *silence = &backend->status.silence;
+    uint32_t answered_s = MAX(silence->answered_s, silence->replied_s);
+
+    return backend->backends->services[backend->service].is_check_unproven &&
+           !get_service(backend)->check.role && answered_s != 0 && read_now_s() < answered_s + ANSWER_VALID_S;
+}
+
 static void record_check_result(struct checked_backend *backend, enum check_outcome outcome,
                                 const char *detail)
 {
@@ -197,12 +209,14 @@ static void record_check_result(struct checked_backend *backend, enum check_outc
     struct backend_result result = {.outcome = outcome,
                                     .detail = detail,
                                     .now_ms = (int64_t)daemon_now_ms(),
-                                    .passes_by_silence = is_udp_port_check(backend)};
+                                    .passes_by_silence = is_udp_port_check(backend),
+                                    .is_refuted = is_refuted_by_clients(backend)};
     char endpoint[ENDPOINT_TEXT_MAX];
 
     if (outcome == CHECK_PASSED && awaits_record_of_role(backend)) {
         return;
     }
+    backend->backends->services[backend->service].is_check_unproven &= outcome != CHECK_PASSED;
     backend->status.n_fresh_passes = outcome == CHECK_PASSED ? backend->status.n_fresh_passes + 1 : 0;
     if (outcome == CHECK_PASSED && backend->is_fenced) {
         backend->is_fenced = false;
@@ -467,6 +481,7 @@ static void update_backend(struct checked_backend *backend, const struct service
     if (!is_last_run_relevant(backend, service)) {
         backend->port = make_backend_endpoint(backend, 0).port;
         health->has_last_run_failed = false;
+        health->n_refuted_runs = 0;
         health->why[0] = '\0';
         scheduled_check_stop(backend->schedule);
     }
@@ -525,6 +540,8 @@ static void update_service_backends(struct backends *backends, int slot, const s
         checked->backends[checked->status.n_backends++] = backend;
         update_backend(backend, service, i);
     }
+    checked->is_check_unproven |=
+        before.status.n_backends > 0 && !check_spec_runs_same(&before.check, &service->check);
     checked->check = service->check;
     checked->protocol = service->protocol;
     checked->mode = service->mode;
@@ -541,6 +558,7 @@ static void stop_checking_service(struct checked_service *checked)
         destroy_backend(*backend);
     }
     checked->status = (struct service_status){0};
+    checked->is_check_unproven = false;
 }
 
 /* Returns the service in that slot if this node may hold one of its VIPs. Otherwise returns NULL. */
@@ -795,7 +813,8 @@ static void update_silence(struct checked_backend *backend, const struct balance
     bool is_standby = backend->backends->services[backend->service].status.is_standby;
     /* The clients of a backend that is down get no reply either, and must not count when it is back. */
     bool is_down = status->health.damping.verdict == DAMPING_FAILS ||
-                   (status->health.has_last_run_failed && !status->silence.is_silent);
+                   (status->health.has_last_run_failed && status->health.n_refuted_runs == 0 &&
+                    !status->silence.is_silent);
 
     if (is_standby || is_down || backend->takes_no_connections) {
         backend_silence_excuse(&status->silence, read_now_s());

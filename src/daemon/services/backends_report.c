@@ -81,6 +81,7 @@ static void fill_backend_report(const struct backends_report *report, const stru
     }
     ret->since_ms = status->verdict_since_ms;
     ret->failing = status->health.has_last_run_failed;
+    ret->has_never_passed = status->health.n_refuted_runs >= REFUTED_RUNS_MIN;
     ret->open = status->n_open;
     ret->rate = status->flows_per_s;
     ret->unanswered = status->n_unanswered;

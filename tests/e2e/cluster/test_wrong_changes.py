@@ -150,14 +150,17 @@ def test_a_wrong_change_of_a_service_undoes_itself_without_any_option(say):
         assert after_right_changes != before and list_pages() == []
 
 
-def test_wrong_checks_of_a_service_and_its_vip_cost_no_client_and_page_nobody(say):
+def test_wrong_checks_of_a_service_and_its_vip_are_no_outage(say):
     with run_site() as (cluster, list_pages), run_clients(cluster, TARGETS[-1:]) as answers:
         a = cluster["a"]
         wait_until_busy(a)
         assert a.vipctl("service", "set", "shop", "--http", "/missing", code=TIMED_OUT)["cause"] == "undone"
+        a.vipctl("service", "set", "shop", "--http", "/missing", "--force")
+        eventually(lambda: "check-failing" in [row["cause"] for row in a.vipctl("status")["problems"]])
         a.vipctl("check", "add", "wrong", "--tcp", "127.0.0.1:8090")
         a.vipctl("vip", "set", "pool", "--require", "wrong")
         eventually(lambda: a.vipctl("check", "show", "wrong").get("never_passed"))
         stays(lambda: a.vipctl("status")["outages"], 0, until=after(12), every=0.5)
         say(a.vipctl_raw("status").stdout)
         assert find_longest_gap(answers[TARGETS[-1]], time.monotonic()) < 3 and list_pages() == []
+        assert [row for row in a.rows("history") if row["kind"] == "outage"] == []

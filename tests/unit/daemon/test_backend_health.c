@@ -146,9 +146,31 @@ static void test_last_resort_has_no_hold_down_unless_it_has_a_role(void **state)
     assert_int_equal(flap(&role, true), DAMPING_FAILS);
 }
 
+static void test_a_refuted_check_fails_no_backend_until_its_clients_stop(void **state)
+{
+    struct backend_health health = {};
+    struct backend_result result = {.outcome = CHECK_PASSED, .detail = "", .now_ms = 1};
+
+    assert_true(backend_health_add_result(&health, &CHECK, &result));
+    result.outcome = CHECK_FAILED;
+    result.is_refuted = true;
+    for (int run = 0; run < 2 * CHECK.fall; run++) {
+        assert_false(backend_health_add_result(&health, &CHECK, &result));
+    }
+    assert_true(health.n_refuted_runs >= REFUTED_RUNS_MIN);
+
+    result.is_refuted = false;
+    for (int run = 1; run <= CHECK.fall; run++) {
+        assert_int_equal(backend_health_add_result(&health, &CHECK, &result), run == CHECK.fall);
+    }
+    assert_int_equal(health.damping.verdict, DAMPING_FAILS);
+    assert_int_equal(health.n_refuted_runs, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_refuted_check_fails_no_backend_until_its_clients_stop),
         cmocka_unit_test(test_dead_udp_ports_of_one_host_stay_failed),
         cmocka_unit_test(test_dead_udp_ports_stay_failed_for_a_week),
         cmocka_unit_test(test_check_that_is_not_run_keeps_the_verdict),
