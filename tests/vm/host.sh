@@ -458,4 +458,4 @@ check 'and with the unit that ran before' is_app_untouched
 
 echo 'vm: end'
 echo 'shutdown begins' >/dev/console
-systemctl --no-block start poweroff.target
+systemctl --no-block --job-mode=replace-irreversibly start poweroff.target # Otherwise the start of any unit would cancel it.
