@@ -1,5 +1,5 @@
 #!/bin/bash
-# tests/vm/run --here, --readme: boots a host's root in namespaces, on this machine's kernel. What the host writes goes with them.
+# tests/vm/run --here, --readme, --upgrade: boots a host's root in namespaces, on this machine's kernel. What the host writes goes with them.
 #
 #   container.sh ROOT LOG [NAME]   with a terminal as standard input, which becomes the console, in namespaces of its own
 set -euo pipefail
@@ -33,6 +33,7 @@ mount -t tmpfs -o mode=755 tmpfs run
 if [ $# -gt 2 ]; then
     echo "$3" >etc/hostname
     echo "127.0.1.1 $3" >>etc/hosts
+    rm -f etc/systemd/system/multi-user.target.wants/vm-test.service
 else
     sed -i -e 's|^StandardOutput=.*|StandardOutput=append:/test.log|' -e '/^TTYPath=/d' etc/systemd/system/vm-test.service
 fi
