@@ -20,7 +20,7 @@ int balance_attach(struct balance *balance, const char *dev)
     if (interface_is_bridge_or_bond_port((unsigned)link.ifindex)) {
         return link.ops->detach(&link, PROGRAM_BALANCER);
     }
-    return hook_attach(&link, get_programs(balance, &link));
+    return hook_attach(&link, link.ifindex == LO_IFINDEX ? balance->lo_programs : balance->programs);
 }
 
 int balance_check_attached(const struct balance *balance, const char *dev)

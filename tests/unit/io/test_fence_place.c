@@ -14,7 +14,7 @@
 #include <sys/wait.h>
 
 #include "fence_bed.h"
-#include "io/fence/ebpf/programs.h"
+#include "io/fence/ebpf/private.h"
 #include "io/fence/ebpf/tcx_name.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -244,6 +244,19 @@ static int load_accept_all(void)
 #define TCX_INGRESS ((enum bpf_attach_type)46)
 #define BEFORE (1u << 3)
 
+static void assert_same_maps(int fd, int other_fd)
+{
+    uint32_t ids[2][64] = {};
+    const int fds[] = {fd, other_fd};
+
+    for (size_t i = 0; i < countof(fds); i++) {
+        struct bpf_prog_info info = {.nr_map_ids = countof(ids[i]), .map_ids = (uintptr_t)ids[i]};
+        assert_int_equal(bpf_obj_get_info_by_fd(fds[i], &info, &(uint32_t){sizeof info}), 0);
+        assert_true(info.nr_map_ids > 0);
+    }
+    assert_memory_equal(ids[0], ids[1], sizeof ids[0]);
+}
+
 static void others_tcx_programs_stay_and_come_later(void **state)
 {
     if (!tcx_is_supported()) {
@@ -260,6 +273,9 @@ static void others_tcx_programs_stay_and_come_later(void **state)
     assert_int_equal(now.items[0].kind, PROGRAM_FENCE);
     assert_int_equal(tcx("dev0", FENCE_OUT).n, 1);
 
+    const struct program *own = &fence->programs[0][FENCE_IN];
+    assert_int_equal(own->stand_in_fd, -1);
+
     /* One that puts itself first is seen, and overtaken. */
     assert_int_equal(bpf_prog_attach(later, ifindex, TCX_INGRESS, BEFORE), 0);
     assert_int_equal(fence_check(fence, "dev0"), FENCE_BEHIND);
@@ -267,6 +283,7 @@ static void others_tcx_programs_stay_and_come_later(void **state)
     assert_done(fence_attach(fence, "dev0"));
     assert_int_equal(tcx("dev0", FENCE_IN).n, 3);
     assert_int_equal(tcx("dev0", FENCE_IN).items[0].id, now.items[0].id);
+    assert_same_maps(own->fd, own->stand_in_fd);
 
     /* The next run takes the place of this one. */
     assert_done(close_fence(false));

@@ -102,20 +102,11 @@ static int map_time(const struct bpf_map *map, uint64_t **ret)
 
 #define PROGRAMS_N (2 * FENCE_SIDES_N) /* [bare][side] */
 
-/* Those for the tcx hook, in the order of struct fence. */
-static void list_first(const struct fence_bpf *skeleton, struct bpf_program *ret[PROGRAMS_N])
-{
-    struct bpf_program *const all[PROGRAMS_N] = {skeleton->progs.vipd_first_in, skeleton->progs.vipd_first_out, skeleton->progs.vipd_first_in_b,
-                                                     skeleton->progs.vipd_first_out_b};
-    memcpy(ret, all, sizeof all);
-}
-
 static int note_programs(struct fence *fence)
 {
     const struct fence_bpf *skeleton = fence->skeleton;
-    const struct bpf_program *const filters[PROGRAMS_N] = {skeleton->progs.vipd_in, skeleton->progs.vipd_out, skeleton->progs.vipd_in_bare,
+    const struct bpf_program *const programs[PROGRAMS_N] = {skeleton->progs.vipd_in, skeleton->progs.vipd_out, skeleton->progs.vipd_in_bare,
                                                                skeleton->progs.vipd_out_bare};
-    struct bpf_program *first[PROGRAMS_N];
     fence->vips_fd = bpf_map__fd(skeleton->maps.vips);
     fence->expiring_fd = bpf_map__fd(skeleton->maps.expiring);
     fence->vip_links_fd = bpf_map__fd(skeleton->maps.vip_links);
@@ -128,18 +119,14 @@ static int note_programs(struct fence *fence)
     fence->new_ports_fd = bpf_map__fd(skeleton->maps.new_ports);
     fence->alerts_fd = bpf_map__fd(skeleton->maps.alerts);
     fence->kernel_has_fd = bpf_map__fd(skeleton->maps.kernel_has);
-    list_first(skeleton, first);
     for (uint32_t i = 0; i < PROGRAMS_N; i++) {
         const uint32_t bare = i / FENCE_SIDES_N;
         const uint32_t side = i % FENCE_SIDES_N;
-        const bool has_tcx = fence->hook_ops == &TCX_HOOK_OPS;
-        int err = program_describe(has_tcx ? first[i] : filters[i], &fence->programs[bare][side]);
+        int err = program_describe(programs[i], &fence->programs[bare][side]);
         if (err) {
             return err;
         }
-        if (has_tcx) {
-            fence->programs[bare][side].stand_in_fd = bpf_program__fd(filters[i]);
-        }
+        fence->programs[bare][side].stand_in_source = skeleton->obj;
     }
     return 0;
 }
@@ -161,17 +148,16 @@ static void shrink_tries_if_charged(const struct fence_bpf *skeleton)
 }
 
 /* NULL: errno */
-static struct fence_bpf *load(bool tcx)
+static struct fence_bpf *load(void)
 {
-    struct bpf_program *first[PROGRAMS_N];
     struct fence_bpf *skeleton = fence_bpf__open();
     if (!skeleton) {
         return NULL;
     }
-    list_first(skeleton, first);
-    for (unsigned i = 0; i < PROGRAMS_N; i++) {
-        (void)bpf_program__set_autoload(first[i], tcx);
-    }
+    (void)bpf_program__set_autoload(skeleton->progs.vipd_first_in, false);
+    (void)bpf_program__set_autoload(skeleton->progs.vipd_first_out, false);
+    (void)bpf_program__set_autoload(skeleton->progs.vipd_first_in_b, false);
+    (void)bpf_program__set_autoload(skeleton->progs.vipd_first_out_b, false);
     skeleton->rodata->has_redirect_neigh = libbpf_probe_bpf_helper(BPF_PROG_TYPE_SCHED_CLS, BPF_FUNC_redirect_neigh, NULL) != 0;
     shrink_tries_if_charged(skeleton);
     int r = fence_bpf__load(skeleton);
@@ -230,11 +216,10 @@ static int lock_and_load(struct fence *fence)
     tcx_record_prune();
     tcx_register_attached_programs();
     fence->hook_ops = hook_choose_ops();
-    bool tcx = fence->hook_ops == &TCX_HOOK_OPS;
     fence_capture_libbpf_warnings();
-    fence->skeleton = load(tcx);
+    fence->skeleton = load();
     for (int i = 1; !fence->skeleton && errno == EAGAIN && i < LOAD_TRIES; i++) {
-        fence->skeleton = load(tcx);
+        fence->skeleton = load();
     }
     if (!fence->skeleton) {
         return explain_load(-errno);
@@ -284,6 +269,12 @@ int fence_close(struct fence *fence, bool remove)
     }
     if (fence->lifetime) {
         (void)munmap(fence->lifetime, lease_size());
+    }
+    for (unsigned i = 0; i < PROGRAMS_N; i++) {
+        struct program *program = &fence->programs[i / FENCE_SIDES_N][i % FENCE_SIDES_N];
+        if (program->stand_in_source != nullptr) {
+            fd_close(&program->stand_in_fd);
+        }
     }
     fence_bpf__destroy(fence->skeleton);
     port_rules_clear(&fence->port_rules);

@@ -112,7 +112,7 @@ static int remove_leftover_filters(const struct hook_link *link)
     return TC_HOOK_OPS.detach(link, PROGRAM_FENCE);
 }
 
-int hook_attach(const struct hook_link *link, const struct program programs[FENCE_SIDES_N])
+int hook_attach(const struct hook_link *link, struct program programs[FENCE_SIDES_N])
 {
     fence_capture_libbpf_warnings();
     for (enum fence_side side = 0; side < count_used_sides(link); side++) {

@@ -38,15 +38,17 @@ enum program_kind
 };
 constexpr unsigned OWN_PROGRAM_KINDS_N = PROGRAM_FOREIGN;
 
+struct bpf_object;
+
 /* A program that this process has loaded. */
 struct program
 {
     enum program_kind kind;
     uint32_t id;
     int fd;
-    /* A tcx program must leave the hook before it can return in another position. This copy of it runs
-     * meanwhile. The value is -1 if there is no copy. */
-    int stand_in_fd;
+    const char *name;
+    const struct bpf_object *stand_in_source; /* the program's object, or nullptr if it needs no stand-in */
+    int stand_in_fd;                          /* -1 until stand_in_load() has succeeded */
 };
 
 struct attached_program
@@ -80,7 +82,7 @@ struct hook_ops
     int (*list)(const struct hook_link *link, enum fence_side side, struct hook_list *ret);
 
     /* Attaches a program at hook_find_place(), and detaches the other programs of its kind. */
-    int (*attach)(const struct hook_link *link, enum fence_side side, const struct program *program);
+    int (*attach)(const struct hook_link *link, enum fence_side side, struct program *program);
 
     /* Detaches all programs of a kind from both sides. */
     int (*detach)(const struct hook_link *link, enum program_kind kind);
@@ -114,7 +116,7 @@ int hook_has_kind(const struct hook_link *link, enum program_kind kind);
  * an `ingress` qdisc is in the way of tc filters, -ENOSPC if no priority is free for them, -ERANGE if the tcx
  * hook is full, or another negative errno.
  */
-[[nodiscard]] int hook_attach(const struct hook_link *link, const struct program programs[FENCE_SIDES_N]);
+[[nodiscard]] int hook_attach(const struct hook_link *link, struct program programs[FENCE_SIDES_N]);
 
 /* Detaches the programs of a kind from all interfaces, whichever daemon has attached them. Continues after an
  * error. Returns 0 or the first negative errno. */

@@ -125,8 +125,11 @@ int program_describe(const struct bpf_program *program, struct program *ret)
         return fence_set_error_if_failed(err, "cannot read the id of the program %s",
                                          bpf_program__name(program));
     }
-    *ret = (struct program){
-        .kind = program_classify_name(info.name), .id = info.id, .fd = fd, .stand_in_fd = -1};
+    *ret = (struct program){.kind = program_classify_name(info.name),
+                            .id = info.id,
+                            .fd = fd,
+                            .name = bpf_program__name(program),
+                            .stand_in_fd = -1};
     return 0;
 }
 

@@ -353,7 +353,7 @@ static int place_filter(const struct hook_link *link, enum fence_side side, cons
     return install_filter(link, side, &filters.list, &filter, program);
 }
 
-static int attach_filter(const struct hook_link *link, enum fence_side side, const struct program *program)
+static int attach_filter(const struct hook_link *link, enum fence_side side, struct program *program)
 {
     int err = place_filter(link, side, program);
     if (err || program->kind == PROGRAM_FENCE) {

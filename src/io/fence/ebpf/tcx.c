@@ -12,6 +12,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "io/fence/ebpf/stand_in.h"
 #include "io/fence/ebpf/tcx_record.h"
 
 /* These constants and the arguments of bpf() are from Linux 6.6, which is newer than the headers
@@ -303,11 +304,11 @@ static int place_program(const struct hook_link *link, enum fence_side side, int
 }
 
 static int place_stand_in_if_needed(const struct hook_link *link, enum fence_side side,
-                                    const struct program *program)
+                                    struct program *program)
 {
     struct hook_list list;
 
-    if (program->stand_in_fd < 0) {
+    if (program->stand_in_source == nullptr) {
         return 0;
     }
     int err = tcx_list_programs(link->ifindex, side, &list);
@@ -318,10 +319,14 @@ static int place_stand_in_if_needed(const struct hook_link *link, enum fence_sid
     if (position < 0 || position == hook_find_place(link, &list, program->kind)) {
         return 0;
     }
+    err = stand_in_load(program);
+    if (err) {
+        return err;
+    }
     return place_program(link, side, program->stand_in_fd);
 }
 
-static int attach_program(const struct hook_link *link, enum fence_side side, const struct program *program)
+static int attach_program(const struct hook_link *link, enum fence_side side, struct program *program)
 {
     int err = place_stand_in_if_needed(link, side, program);
     if (err == 0) {
