@@ -23,6 +23,7 @@
 #include "api/vip/serving.h"
 #include "base/buffer.h"
 #include "ownership/core.h"
+#include "ownership/lease/restart.h"
 #include "ownership/standing/standing.h"
 #include "table/attribute/attribute.h"
 #include "table/bgp.h"
@@ -256,6 +257,11 @@ static struct value *node_row(const struct api_call *call, int slot, const struc
     struct value *row = value_row(call->arena, "id %ju, name %s, address %s, role %s", node->id, node->name, ENDPOINT_TEXT(&node->at),
                                   node_role_text(node->role));
     enum node_state state = api_get_node_state(call->view, slot);
+    bool is_back = state == NODE_STATE_DOWN && node->status == NODE_ADMITTED && has_bit(call->daemon->heard, slot) &&
+                   core_has_restarted_without_leader(call->core, slot);
+    if (is_back) {
+        state = node->draining ? NODE_STATE_DRAINED : NODE_STATE_UP;
+    }
     bool is_unheard = state == NODE_STATE_DOWN || (state == NODE_STATE_UP && !has_bit(call->daemon->heard, slot));
     bool known = api_has_quorum(call->view) || node->id == call->daemon->id || !is_unheard;
     value_fill(call->arena, row, "status %s", known ? api_node_state_to_string(state) : "unknown"); /* it is this node that hears nobody */
@@ -276,8 +282,10 @@ static struct value *node_row(const struct api_call *call, int slot, const struc
     if (is_silent || !known) {
         value_fill(call->arena, row, "silent %d", is_silent);
     }
-    struct node_diagnosis trouble;
-    api_diagnose_node(call, slot, &trouble);
+    struct node_diagnosis trouble = {};
+    if (!is_back) {
+        api_diagnose_node(call, slot, &trouble);
+    }
     if (!known) {
         trouble = (struct node_diagnosis){ .since_ms = call->view->wall_ms - (int64_t)core_get_ms_without_lease(call->core, call->now),
                                            .why = condition_get_message(CONDITION_NO_QUORUM, VIEW_NODE),

@@ -4,7 +4,6 @@
 
 #include "api/problems/finding.h"
 #include "api/problems/without_quorum.h"
-#include "ownership/lease/restart.h"
 #include "table/vip/stateless.h"
 
 #define LISTED_SILENT_NODES_MAX 8
@@ -395,9 +394,6 @@ void api_diagnose_lost_quorum(const struct api_call *call)
     /* A node that has had no leader since its start sends no heartbeats, whatever the firewalls allow. */
     if (!has_wrong_address(call) && !is_election_stuck(call, loss.others)) {
         FOR_BITS(slot, loss.others & daemon->connected) {
-            if (core_has_restarted_without_leader(call->core, slot)) {
-                continue;
-            }
             api_add_problem(call, PROBLEM_UDP_BLOCKED,
                             "allow UDP to vipd's port (7400 by default); check this node's firewall first",
                             "node %s is connected by TCP, but its UDP heartbeats do not arrive",

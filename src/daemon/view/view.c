@@ -12,6 +12,7 @@
 #include "daemon/programs/listing.h"
 #include "io/net/device.h"
 #include "io/process/pages.h"
+#include "ownership/lease/restart.h"
 
 #define HEARD_MS 3000       /* who said nothing for longer is not heard; those that rest speak more often */
 #define INTRUDER_MS 3600000 /* for which people are told */
@@ -291,8 +292,10 @@ struct api_view view_make(struct view_source *r, bool local)
     FOR_OTHERS(slot, node, r->context) {
         bool is_heard = peers_silent_ms(members_peers(r->deps.members), node->id) < HEARD_MS;
         r->refusals[slot] = members_get_refusal_reason(r->deps.members, node->id);
-        r->daemon.heard |= (uint64_t)is_heard << slot;
-        if (has_bit(close, slot) && peers_get_tcp_only_ms(members_peers(r->deps.members), node->id) >= HEARD_MS) {
+        /* A daemon that has had no leader sends no heartbeats, so its connection shows that it runs. */
+        bool is_back = has_bit(close & ~r->daemon.unconnected, slot) && core_has_restarted_without_leader(r->context->core, slot);
+        r->daemon.heard |= (uint64_t)(is_heard || is_back) << slot;
+        if (!is_back && has_bit(close, slot) && peers_get_tcp_only_ms(members_peers(r->deps.members), node->id) >= HEARD_MS) {
             r->daemon.connected |= 1ull << slot;
         }
     }
