@@ -9,6 +9,8 @@ import time
 import kernel
 import tcx_programs
 from cluster import PATIENCE_S, ip, ip_batch, wait_until
+from filter_watch import watch_programs, watch_tables
+from restarts import USUAL_LIFETIME_S, get_shortest_lifetime_s
 from traffic import start_script
 from waits import eventually
 from witness import spawn
@@ -99,7 +101,8 @@ def flatten(value, path=""):
 class RestartSite:
     """`hosts` are the nodes' SystemdHost objects by name. Without them, the test runs the daemons itself, and the site has no unit.
 
-    On a busy machine, a late probe or check can change the status and the history. So a test in CI turns `compares_reports` off."""
+    On a busy machine, a late probe or check can change the status and the history. So a test in CI turns `compares_reports` off,
+    and with it the costly watches of eBPF programs and nftables tables."""
 
     def __init__(self, cluster, hosts=None, compares_reports=True):
         self.cluster, self.hosts, self.compares_reports = cluster, hosts, compares_reports
@@ -196,6 +199,7 @@ class RestartSite:
             wait_until(self._are_all_up, "all nodes are up")
         else:
             wait_until(lambda: " hold: " in node.log_text()[logged:], f"{node.name} holds its VIPs again")
+            wait_until(lambda: get_shortest_lifetime_s(node) >= USUAL_LIFETIME_S - 1, f"{node.name} has renewed its addresses")
 
     # -- the watch --
 
@@ -221,9 +225,8 @@ class RestartSite:
         if not self.compares_reports:
             return None
         status = self.vipctl(node, "status")
-        if not self._has_quorum():  # A daemon that has had no leader sends no heartbeats, so the others do not know its state.
-            status["nodes"] = [row for row in status["nodes"] if row["name"] == node.name]
-            del status["summary"]["advice"]  # It names the nodes that send no heartbeats.
+        if not self._has_quorum():  # A daemon that has had no leader sends no heartbeats, and knows only its connections.
+            status["nodes"] = [row if row["name"] == node.name else row["status"] for row in status["nodes"]]
             status["problems"] = [problem["cause"] for problem in status["problems"]]
         return status
 
@@ -267,12 +270,13 @@ class RestartSite:
             client = stack.enter_context(start_script(self.cluster.client, CLIENT, json.dumps(self.flows)))
             assert client.stdout.readline() == "ready\n"
             before, events = self._wait_until_settled(), self._list_events()
-            monitors = {node.name: stack.enter_context(self._monitor_kernel(node)) for node in self.running}
+            watches = [self._monitor_kernel, watch_programs, watch_tables] if self.compares_reports else [self._monitor_kernel]
+            monitors = [(node.name, stack.enter_context(watch(node))) for node in self.running for watch in watches]
             yield
             self._wait_until_settled()
             client.send_signal(signal.SIGUSR1)
             lost = json.loads(client.stdout.readline())
-            deleted = {name: lines for name, list_deletions in monitors.items() if (lines := list_deletions())}
+            deleted = [(name, line) for name, list_deletions in monitors for line in list_deletions()]
             new_events = [event for number, event in self._list_events().items() if number not in events]
             assert not (lost or deleted or new_events), f"lost packets: {lost}\ndeleted: {deleted}\nnew events: {new_events}"
             eventually(lambda: sorted(self._describe() ^ before), [], "the same kernels and the same status")
