@@ -32,6 +32,12 @@ struct hearing
     time_ns unserved;  /* since when all that it said was that it has had no ack of a majority for `suspect`; 0 = it is served */
     time_ns returned;  /* likewise, that it returns the promises (V4) */
     time_ns restart_until; /* the end of the grace period of an announced restart, or 0 */
+    struct
+    {
+        uint64_t held;
+        struct lacks lacks;
+        time_ns lease_end; /* 0 once a later process has a lease */
+    } before_restart; /* from the last heartbeat that announced a restart; no decision on a lease or a release reads it */
     /* These belong to delay.c: */
     bool has_restarted; /* This node has seen more than one of its processes. */
     time_ns replied_to; /* the send time of this node's newest heartbeat to which it has replied */

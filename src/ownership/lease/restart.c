@@ -161,9 +161,30 @@ void restart_note_heartbeat(struct core *core, int node, const struct heartbeat 
 
     if (heartbeat->restarts) {
         hearing->restart_until = now + timing_get_restart_ms(core->table) * MS;
+        hearing->before_restart.held = heartbeat->held;
+        hearing->before_restart.lacks = heartbeat->lacks;
+        hearing->before_restart.lease_end = MAX(hearing->restart_until, now + heartbeat->lease_ms * MS);
     } else if (heartbeat->lease_ms > 0) {
         hearing->restart_until = 0;
+        hearing->before_restart.lease_end = 0;
     }
+}
+
+bool restart_is_vip_served_by_earlier_fence(const struct core *core, int slot, time_ns now)
+{
+    const struct vip *vip = &core->table->vips[slot];
+
+    if (vip->owner == SLOT_NONE || core->table->nodes[vip->owner].status != NODE_ADMITTED) {
+        return false;
+    }
+    if (vip->owner == core->slot) {
+        return core->agent.awaits_fence && core->agent.adopted[slot] == vip->moved &&
+               now < core->started + pace_get_longest_lease(core);
+    }
+    const struct hearing *owner = &core->hearing[vip->owner];
+    bool has_adopted = !owner->last.restarts && owner->last.n_held > 0;
+    return has_adopted && now < owner->before_restart.lease_end &&
+           core_holds(owner->before_restart.held, &owner->before_restart.lacks, slot, vip->moved);
 }
 
 time_ns restart_get_grace_period(const struct core *core, int node)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "ownership/holder/trial.h"
+#include "ownership/lease/restart.h"
 #include "ownership/standing/standing.h"
 #include "ownership/standing/standing_private.h"
 #include "ownership/standing/vip_conditions.h"
@@ -213,11 +214,16 @@ static void add_steps_after_hold(const struct core *core, const struct vip *vip,
     }
 }
 
+static bool is_shown_as_held(const struct core *core, int vip, time_ns now)
+{
+    return state_held(core, vip, now) || restart_is_vip_served_by_earlier_fence(core, vip, now);
+}
+
 void conditions_list_for_vip(const struct core *core, int vip, time_ns now, struct conditions *ret)
 {
     const struct vip *row = &core->table->vips[vip];
     struct obstacles obstacles = core_get_vip_obstacles(core, vip);
-    bool is_held = state_held(core, vip, now);
+    bool is_held = is_shown_as_held(core, vip, now);
 
     conditions_init(ret, row->owner, vip);
     if (row->settings.enabled && !is_held) {
@@ -250,7 +256,7 @@ enum vip_state core_vip_state(const struct core *core, int vip, time_ns now, cha
     struct conditions list __attribute__((uninitialized));
 
     ret_why[0] = '\0';
-    if (state_held(core, vip, now)) {
+    if (is_shown_as_held(core, vip, now)) {
         return VIP_HELD;
     }
     conditions_list_for_vip(core, vip, now, &list);

@@ -8,12 +8,13 @@ import pytest
 
 from cluster import Cluster, wait_until
 from restart_site import EXCLUSIVE_VIPS, STATELESS_VIPS, RestartSite
-from restarts import LONG_LEASE
+from restarts import LONG_LEASE, restart_without_acks
 from systemd_hosts import systemd_hosts
-from waits import eventually
+from waits import after, eventually, stays
 from witness import spawn
 
 DEFAULT_TIMING = None
+LONGER_THAN_AN_OUTAGE_S = 2.5  # The history records gaps of two seconds.
 
 
 @contextlib.contextmanager
@@ -74,6 +75,21 @@ def test_without_a_quorum_beside_a_node_that_could_take_over():
 
 
 @pytest.mark.release
+def test_while_the_new_daemon_waits_under_the_old_lease():
+    """Without acks the new daemon leaves the old packet fence in force, as it does while a busy host verifies its programs."""
+    with open_site(3, LONG_LEASE) as site:
+        leader = site.cluster.leader()
+        owner = next(node for node in site.cluster if node is not leader)
+        site.add_vips(EXCLUSIVE_VIPS + STATELESS_VIPS, owner)
+        with site.assert_nothing_changes():
+            restart_without_acks(owner)
+            stays(lambda: {row["state"] for row in leader.rows("vip", "list")} == {"held"}, until=after(LONGER_THAN_AN_OUTAGE_S))
+            owner.exec("nft", "delete", "table", "inet", "deaf")
+            site.cluster.wait_formed()
+
+
+@pytest.mark.release
+@pytest.mark.exclusive  # On a busy machine, the test itself starts the new daemon too late.
 @pytest.mark.parametrize("profile, away_s", [(DEFAULT_TIMING, 1.5), ("default", 0.7)])
 def test_a_slow_restart_that_costs_the_quorum(profile, away_s):
     with open_site(3, profile) as site:

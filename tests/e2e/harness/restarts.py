@@ -4,14 +4,14 @@ import json
 import signal
 
 import control
-from cluster import PATIENCE_S, ip, run, wait_until
+from cluster import PATIENCE_S, PORT, ip, run, wait_until
 
 # On a busy machine, a restart can outlast a lease of the timing CALM. A test that needs the lease to last has this timing.
 LONG_TIMES = {"interval": "100ms", "suspect": "9s", "promise": "10s", "margin": "50ms", "election": "10s"}
 LONG_LEASE = "{" + ", ".join(f"{name}: {value}" for name, value in LONG_TIMES.items()) + "}"
 CALM_LEASE_MS = 3000
 USUAL_LIFETIME_S = 4  # An address lives at most this long with the timing CALM.
-DROP_DATAGRAMS = "table inet deaf {\nchain input {\ntype filter hook input priority 0\nmeta l4proto udp drop\n}\n}\n"
+DROP_DATAGRAMS = f"table inet deaf {{\nchain input {{\ntype filter hook input priority 0\nudp dport {PORT} drop\n}}\n}}\n"
 
 
 def client_can_ping(cluster, address):

@@ -116,6 +116,32 @@ static void test_adopted_vip_stays_but_is_not_reported_as_held(void **state)
     assert_true(core_holds(heartbeat.held, &heartbeat.lacks, VIP, move_index));
 }
 
+static enum vip_state get_vip_state(const struct bed *bed)
+{
+    char why[192];
+
+    return core_vip_state(bed->core, VIP, bed->now, why);
+}
+
+static void test_adopted_vip_is_shown_as_held_while_the_earlier_lease_can_last(void **state)
+{
+    struct bed *bed = *state;
+
+    start_node(bed, true);
+    assert_int_equal(get_vip_state(bed), VIP_HELD);
+
+    bed_at(bed, bed->table->timing.promise_ms);
+    assert_int_not_equal(get_vip_state(bed), VIP_HELD);
+}
+
+static void test_vip_without_an_adopted_address_is_not_shown_as_held(void **state)
+{
+    struct bed *bed = *state;
+
+    start_node(bed, false);
+    assert_int_not_equal(get_vip_state(bed), VIP_HELD);
+}
+
 /* The only voter leads after its restart, so no other node has recorded the announcement. */
 static void test_node_with_an_inherited_lease_gets_time_until_that_expires(void **state)
 {
@@ -215,6 +241,10 @@ int main(void)
                                         close_bed),
         cmocka_unit_test_setup_teardown(test_only_a_new_report_ends_the_wait, open_bed, close_bed),
         cmocka_unit_test_setup_teardown(test_adopted_vip_stays_but_is_not_reported_as_held, open_bed,
+                                        close_bed),
+        cmocka_unit_test_setup_teardown(test_adopted_vip_is_shown_as_held_while_the_earlier_lease_can_last,
+                                        open_bed, close_bed),
+        cmocka_unit_test_setup_teardown(test_vip_without_an_adopted_address_is_not_shown_as_held, open_bed,
                                         close_bed),
         cmocka_unit_test_setup_teardown(test_node_with_an_inherited_lease_gets_time_until_that_expires,
                                         open_bed, close_bed),

@@ -43,6 +43,46 @@ static void receive_heartbeat_after_restart(struct bed *bed, uint32_t lease_ms)
     bed_hear(bed, &beat);
 }
 
+static void test_vips_of_a_restarting_node_are_shown_as_held_under_its_earlier_lease(void **state)
+{
+    static const struct
+    {
+        const char *story;
+        bool was_held;
+        uint32_t n_adopted;
+        uint64_t away_ms;
+        bool is_held;
+    } CASES[] = {
+        {"The new process has adopted the VIP.", true, 1, 100, true},
+        {"It has found no address.", true, 0, 100, false},
+        {"The old process had not taken this VIP yet.", false, 1, 100, false},
+        {"The old lease has ended.", true, 1, 2000, false},
+    };
+
+    FOR_ALL(row, CASES) {
+        struct bed *bed = bed_open_up(3);
+        char why[192];
+
+        bed_move(bed, bed_vip(bed, 0), NODE_C);
+        bed_applied(bed);
+        struct heartbeat beat = bed_beat(bed, NODE_C);
+        beat.restarts = true;
+        beat.held = row->was_held ? beat.held : 0;
+        bed_hear(bed, &beat);
+        bed_at(bed, (bed->now - bed->start) / MS + row->away_ms);
+        beat = bed_beat(bed, NODE_C);
+        beat.run++;
+        beat.lease_ms = 0;
+        beat.held = 0;
+        beat.n_held = row->n_adopted;
+        bed_hear(bed, &beat);
+        if ((core_vip_state(bed->core, 0, bed->now, why) == VIP_HELD) != row->is_held) {
+            fail_msg("%s", row->story);
+        }
+        bed_close(bed);
+    }
+}
+
 static void test_node_that_does_not_return_counts_as_unresponsive_after_the_grace_period(void **state)
 {
     struct bed *bed = *state;
@@ -211,6 +251,7 @@ static void test_fixed_timing_needs_the_log_entry_for_a_restarting_voters_promis
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_vips_of_a_restarting_node_are_shown_as_held_under_its_earlier_lease),
         cmocka_unit_test_setup_teardown(
             test_node_that_does_not_return_counts_as_unresponsive_after_the_grace_period, set_up_three_voters,
             tear_down_core),
