@@ -321,7 +321,9 @@ static bool is_resend_pending(const struct table *table, int slot)
 
 bool notice_gives_way(const struct table *table, int slot, bool is_hopeless, uint64_t *n_events_seen)
 {
-    if (!is_hopeless && !is_resend_pending(table, slot)) {
+    bool is_resend = is_resend_pending(table, slot);
+
+    if (!is_hopeless && !is_resend) {
         return false;
     }
     const struct alert_backlog backlog = alerts_get_backlog(&table->alerts, slot);
@@ -334,7 +336,7 @@ bool notice_gives_way(const struct table *table, int slot, bool is_hopeless, uin
     if (!due.any) {
         *n_events_seen = table->n_history;
     }
-    return due.any || backlog.has_new || backlog.has_ended;
+    return due.any || backlog.has_new || backlog.has_ended || (backlog.has_missed && !is_resend);
 }
 
 /* A past outage has no alert, but its page and the next message, which resolves it, are an incident too. */

@@ -87,8 +87,8 @@ struct notice
 struct delivery_item notice_plan_message(const struct api_view *view, int slot);
 
 /* Returns whether to discard the pending message of the receiver in `slot`, whose last attempt has failed.
- * It must hold up news, and be hopeless or only resend missed alerts. The caller keeps *n_events_seen for the
- * receiver, so that no call reads an event again. */
+ * A hopeless message gives way to news and to missed alerts, and a resend of those gives way to news. The
+ * caller keeps *n_events_seen for the receiver, so that no call reads an event again. */
 bool notice_gives_way(const struct table *table, int slot, bool is_hopeless, uint64_t *n_events_seen);
 
 /* Composes the pending message for `receiver`. Returns the message, or NULL if memory ran out. The caller

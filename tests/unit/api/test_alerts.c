@@ -618,6 +618,23 @@ static void test_rejected_message_gives_way_only_to_news(void **state)
     assert_string_equal(receive_after(story, "", &first), "");
 }
 
+static void test_rejected_message_gives_way_to_a_missed_page(void **state)
+{
+    struct story *story = *state;
+    uint64_t n_seen = 0;
+
+    story_tell(story, "limit c web; kill c; wait 6s");
+    assert_true(story_begin_message(story));
+    story_tell(story, "fill_disk b; wait 15s");
+    discard_message(story);
+    assert_true(story_begin_message(story));
+    assert_false(notice_gives_way(story->cluster->table, 0, false, &n_seen));
+    assert_true(notice_gives_way(story->cluster->table, 0, true, &n_seen));
+    discard_message(story);
+    assert_false(story_begin_message(story)); /* It skips the event about the loss. */
+    assert_matches(receive_after(story, "", &first), "critical firing: *");
+}
+
 static void test_late_report_does_not_finish_the_next_message(void **state)
 {
     struct story *story = *state;
@@ -800,6 +817,7 @@ int main(void)
         STORY_TEST(test_discarded_page_and_resolution_arrive_under_their_key),
         STORY_TEST(test_rejected_message_gives_way_only_to_news),
         STORY_TEST(test_pause_does_not_end_the_alert_that_many_vips_share),
+        STORY_TEST(test_rejected_message_gives_way_to_a_missed_page),
         STORY_TEST(test_late_report_does_not_finish_the_next_message),
         STORY_TEST(test_alerts_outlast_a_snapshot),
         STORY_TEST(test_status_knows_of_the_last_resort_of_a_stateless_vip),
