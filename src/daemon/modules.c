@@ -621,14 +621,15 @@ static void create_service_modules(struct modules *modules)
     modules->move_cleanup = move_cleanup_new(modules->context, modules->resets,
                                              socket_sync_get_table(modules->socket_sync), modules->keeper);
     modules->client_reports = client_reports_new(modules->context, modules->members);
-    modules->port_watch =
-        port_watch_new(modules->context, &(struct port_watch_deps){.fence = modules->fence,
-                                                                   .hooks = modules->hooks,
-                                                                   .members = modules->members,
-                                                                   .keeper = modules->keeper,
-                                                                   .raft = modules->raft,
-                                                                   .engine = modules->probe_engine,
-                                                                   .reports = modules->client_reports});
+    modules->port_watch = port_watch_new(
+        modules->context, &(struct port_watch_deps){.fence = modules->fence,
+                                                    .hooks = modules->hooks,
+                                                    .members = modules->members,
+                                                    .keeper = modules->keeper,
+                                                    .raft = modules->raft,
+                                                    .engine = modules->probe_engine,
+                                                    .arp_queue = conflict_get_arp_queue(modules->conflict),
+                                                    .reports = modules->client_reports});
     modules->alarms = alarms_new(modules->context, modules->raft, modules->backends_report);
     modules->service_maps =
         service_maps_new(context, modules->datapath, modules->backends, modules->flow_sync);

@@ -162,7 +162,11 @@ struct port_watch *port_watch_new(const struct context *context, const struct po
     watch->context = context;
     watch->deps = *deps;
     watch->probes = remote_probes_new(context, deps->members);
-    watch->prober = port_prober_new(context, deps->members, deps->engine, is_diverted, deps->keeper);
+    watch->prober = port_prober_new(context, &(struct port_prober_deps){.members = deps->members,
+                                                                        .engine = deps->engine,
+                                                                        .arp_queue = deps->arp_queue,
+                                                                        .is_diverted = is_diverted,
+                                                                        .ud = deps->keeper});
     watch->interval_ms = UINT64_MAX;
     return watch;
 }

@@ -9,7 +9,7 @@
 #include "daemon/fence/packet_fence.h"
 #include "daemon/ports/client_reports.h"
 #include "daemon/programs/hooks.h"
-#include "daemon/reach/probe_engine.h"
+#include "daemon/reach/port_prober.h"
 #include "wire/control.h"
 
 struct port_watch;
@@ -22,6 +22,7 @@ struct port_watch_deps
     const struct keeper *keeper;
     struct raft_node *raft;
     struct probe_engine *engine;
+    struct arp_queue *arp_queue;
     struct client_reports *reports;
 };
 

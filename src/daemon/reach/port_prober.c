@@ -18,23 +18,16 @@ struct request
 struct port_prober
 {
     const struct context *context;
-    const struct members *members;
-    struct probe_engine *engine;
-    is_diverted_fn *is_diverted;
-    const void *ud;
+    struct port_prober_deps deps;
     struct request requests[REQUESTS_MAX];
 };
 
-struct port_prober *port_prober_new(const struct context *context, const struct members *members,
-                                    struct probe_engine *engine, is_diverted_fn *is_diverted, const void *ud)
+struct port_prober *port_prober_new(const struct context *context, const struct port_prober_deps *deps)
 {
     struct port_prober *prober = daemon_alloc(sizeof *prober);
 
     prober->context = context;
-    prober->members = members;
-    prober->engine = engine;
-    prober->is_diverted = is_diverted;
-    prober->ud = ud;
+    prober->deps = *deps;
     return prober;
 }
 
@@ -49,7 +42,7 @@ static void send_result(const struct port_prober *prober, struct request *reques
 
     request->message.result = (uint8_t)result;
     /* The node asks again if it gets no result. */
-    (void)forward_notify_node(prober->members, request->from, "ports.probed",
+    (void)forward_notify_node(prober->deps.members, request->from, "ports.probed",
                               port_probe_message_encode(&request->message, &arena), &arena);
     request->from = 0;
 }
@@ -89,7 +82,7 @@ static bool can_probe(const struct port_prober *prober, uint64_t from, const str
     }
     const struct vip *vip = &table->vips[slot];
     return vip->owner == node && !context_host_has_vip(prober->context, vip) &&
-           !prober->is_diverted(prober->ud, slot);
+           !prober->deps.is_diverted(prober->deps.ud, slot);
 }
 
 static struct request *find_free_request(struct port_prober *prober)
@@ -100,6 +93,18 @@ static struct request *find_free_request(struct port_prober *prober)
         }
     }
     return nullptr;
+}
+
+/* The kernel may have to resolve a VIP for the probe. The owner is timing the silence, so that frame cannot
+ * wait, and the others of the queue make room for it. */
+static void book_kernel_request(const struct port_prober *prober, const struct addr *addr)
+{
+    int slot = table_vip_by_addr(prober->context->table, addr);
+    const struct link *link = slot != SLOT_NONE ? core_link_for(prober->context->core, slot) : nullptr;
+
+    if (link != nullptr) {
+        arp_queue_count_frame(prober->deps.arp_queue, link->name);
+    }
 }
 
 void port_prober_receive(struct port_prober *prober, uint64_t from, const struct value *args)
@@ -121,7 +126,9 @@ void port_prober_receive(struct port_prober *prober, uint64_t from, const struct
                                         .on_result = on_result,
                                         .ud = prober,
                                         .tag = (uint64_t)(request - prober->requests)};
-    if (!probe_engine_send(prober->engine, &probe)) {
+    if (!probe_engine_send(prober->deps.engine, &probe)) {
         request->from = 0;
+        return;
     }
+    book_kernel_request(prober, &probe.to.addr);
 }

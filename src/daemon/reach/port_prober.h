@@ -5,14 +5,23 @@
 
 #include "daemon/cluster/members.h"
 #include "daemon/reach/probe_engine.h"
+#include "io/net/arp_queue.h"
 
 struct port_prober;
 
 /* Returns whether this host's own server would receive a probe of that VIP, although it lacks the address. */
 typedef bool is_diverted_fn(const void *ud, int vip);
 
-struct port_prober *port_prober_new(const struct context *context, const struct members *members,
-                                    struct probe_engine *engine, is_diverted_fn *is_diverted, const void *ud);
+struct port_prober_deps
+{
+    const struct members *members;
+    struct probe_engine *engine;
+    struct arp_queue *arp_queue;
+    is_diverted_fn *is_diverted;
+    const void *ud; /* for `is_diverted` */
+};
+
+struct port_prober *port_prober_new(const struct context *context, const struct port_prober_deps *deps);
 void port_prober_free(struct port_prober *prober);
 
 /* Handles the arguments of a "ports.probe" from the node with the id `from`. */
