@@ -89,9 +89,6 @@ void port_watch_poll(struct port_watch *watch)
         (context->table->learnt_ports.n | watch->list.n) != 0) {
         hurry_if_cheap(watch, URGENT_INTERVAL_MS);
     }
-    if (port_watch_get_trial_index(watch) != 0) {
-        hurry(watch, URGENT_INTERVAL_MS);
-    }
     if (job_is_pending(&watch->job) || now_ms - watch->started_ms < watch->interval_ms) {
         return;
     }
@@ -123,8 +120,12 @@ uint64_t port_watch_get_trial_index(struct port_watch *watch)
         const struct vip *vip = &table->vips[port->vip];
         bool is_earlier = watch->trial_index == 0 || vip->moved < watch->trial_index;
 
-        if (vip->moved > watch->judged_index && is_earlier && port_moves_get_origin(vip) != SLOT_NONE &&
-            context_owns_vip(watch->context, vip)) {
+        if (vip->moved <= watch->judged_index || !context_owns_vip(watch->context, vip)) {
+            continue;
+        }
+        hurry(watch,
+              URGENT_INTERVAL_MS); /* The VIP has just arrived, and its clients wait for the verdict. */
+        if (is_earlier && port_moves_get_origin(vip) != SLOT_NONE) {
             watch->trial_index = vip->moved;
         }
     }
