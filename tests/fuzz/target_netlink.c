@@ -15,7 +15,7 @@ static void parse_tcx_name(const char *name)
     struct tcx_record record;
 
     if (tcx_name_parse(name, &record)) {
-        FUZZ_CHECK(record.kind < TCX_KINDS_N && strlen(name) < TCX_NAME_SIZE);
+        FUZZ_CHECK(record.kind < OWN_PROGRAM_KINDS_N && strlen(name) < TCX_NAME_SIZE);
     }
 }
 
