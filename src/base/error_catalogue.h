@@ -109,7 +109,7 @@ X(ERROR_TIMEOUT, "timeout", 5)
 X(ERROR_OUTCOME_UNKNOWN, "outcome-unknown", 5)
 /** The change was committed, but is not known to be in effect yet. */
 X(ERROR_NOT_IN_EFFECT, "not-in-effect", 5)
-/** `apply --undo` was committed, and has been rolled back. */
+/** The change was committed, and has been rolled back because it did harm. */
 X(ERROR_UNDONE, "undone", 5)
 /** The daemon was too busy to start the request. Nothing was changed. */
 X(ERROR_OVERLOADED, "overloaded", 5)

@@ -306,13 +306,13 @@ X(HISTORY_YIELDED_BRANCH, "changes-saved", "changes saved in a file",
   .alert = "VipdChangesSaved")
 
 /* The following kinds exist since format 10. */
-/** A document that was applied with `--undo` has harmed a VIP or a service, so the cluster rolls it back. */
+/** A watched change, such as a document with `--undo`, has harmed a VIP or a service, so the cluster rolls it back. */
 X(HISTORY_UNDO, "undo", "undo started",
-  .message = "the last document is being undone, because $ has not proved to work with it",
+  .message = "the last change is being undone, because $ has not proved to work with it",
   .flags = EVENT_NOTIFIED,
   .severity = SEVERITY_WARNING)
 X(HISTORY_UNDO_FAILED, "undo-failed", "undo failed",
-  .message = "the last document could not be undone; vipctl rollback $ shows why",
+  .message = "the last change could not be undone; vipctl rollback $ shows why",
   .flags = EVENT_NOTIFIED,
   .severity = SEVERITY_CRITICAL)
 

@@ -26,7 +26,8 @@
  *   `service.report`. Checks, backends and `COMMAND_ALARM` have the primary, and the servers that have been replicas.
  * - `COMMAND_UNBAR`, the event `role-unbarred`, and the cause of a move whose owner has become a replica.
  * - The pauses of VIPs (pause.md) with their clock, `COMMAND_PAUSE`, and the events `vip-pause` and `vip-resume`.
- * - A check says whether it has passed since its last change (changes.md).
+ * - A check says whether it has passed since its last change, and so does `never_passed` of `service.report` (changes.md).
+ * - A watched `COMMAND_APPLY` without a source, which is a guarded command, and its mark in the record (changes.md).
  * - The keys `source` and `pending` of `notify.report`, with which nodes take turns (notifications.md).
  * - An alert has the receivers that have missed it, and those to which it is being resent (notifications.md).
  * - The requests `ports.doubt`, `ports.probe`, `ports.probed` and `ports.report` (readiness.md).
@@ -38,6 +39,7 @@
  */
 
 #define OUTAGE_MEMBERS_FORMAT 11 /* An outage only counts its VIPs, and an ordinary one is not recorded. */
+#define GUARDED_CHANGES_FORMAT 11 /* Only a document with --undo is watched. */
 #define MISSED_ALERTS_FORMAT 11 /* The alerts of a discarded message count as delivered. */
 #define RECOVERED_CHECKS_FORMAT 11 /* The hold-down of a check counts as a fault of its VIPs. */
 #define PAUSE_FORMAT 11 /* No VIP is paused. */

@@ -21,7 +21,9 @@ void last_apply_record(const struct apply *apply, uint64_t previous)
         return;
     }
     if (!document->is_rollback) {
-        *last = (struct last_apply){.revision = apply->table->revision, .previous = previous};
+        *last = (struct last_apply){.revision = apply->table->revision,
+                                    .previous = previous,
+                                    .is_command = document->source[0] == '\0'};
         if (document->is_watched) {
             last->state = UNDO_WATCHING;
             last->watched = document->watched;

@@ -39,6 +39,7 @@ struct last_apply
     uint64_t revision; /* the revision that the document made, or 0 if there is no record */
     uint64_t previous; /* the revision that it replaced */
     enum undo_state state;
+    bool is_command; /* It was a guarded command, and no document. */
     struct watched watched;
     char why[UNDO_WHY_SIZE]; /* the reason for the undo */
 };

@@ -62,7 +62,8 @@ static FIELDS(LAST_APPLY,
     UINT(last_apply, previous),
     UINT_UPTO(last_apply, state, UNDO_STATES_N - 1),
     STRUCT(last_apply, watched, WATCHED_FIELDS),
-    TEXT(last_apply, why));
+    TEXT(last_apply, why),
+    BOOL(last_apply, is_command, .since = GUARDED_CHANGES_FORMAT));
 
 static FIELDS(LEARNT_PORT,
     VIP(learnt_port, vip),

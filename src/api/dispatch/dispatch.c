@@ -165,6 +165,9 @@ static void save_watched(const struct api_call *call, struct command *command, b
     if (call->view->note == NULL || !api_choose_watched(call, command, wants_undo, &watched)) {
         return;
     }
+    if (is_guarded && !api_wants_undo(call->request)) {
+        api_watch_only_changed_services(call->table, &command->apply, &watched);
+    }
     struct api_note *note = open_note(call);
     value_put(note->arena, note->wait, "watched", api_encode_watched(note->arena, &watched));
     if (command->type == COMMAND_APPLY && command->apply.kept_size != 0) {

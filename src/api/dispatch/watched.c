@@ -408,6 +408,24 @@ bool api_choose_watched(const struct api_call *call, const struct command *comma
     return ret->n_vip_words + ret->n_service_words > 0;
 }
 
+void api_watch_only_changed_services(const struct table *table, const struct apply_command *document,
+                                     struct watched *watched)
+{
+    const struct object_list *list = &document->objects[OBJECT_SERVICE];
+    uint64_t changed[countof(watched->services)] = {};
+
+    FOR_FIRST(item, list->items, list->n) {
+        int slot = table_service_by_name(table, item->spec.name);
+
+        if (slot != SLOT_NONE) {
+            bitset_assign(changed, slot, true);
+        }
+    }
+    for (size_t i = 0; i < countof(changed); i++) {
+        watched->services[i] &= changed[i];
+    }
+}
+
 static bool is_reached_alike(const struct service *a, const struct service *b)
 {
     if (a->protocol != b->protocol || a->n_vips != b->n_vips || a->n_ports != b->n_ports ||

@@ -29,6 +29,10 @@ struct harm
 bool api_choose_watched(const struct api_call *call, const struct command *command, bool includes_unknown,
                         struct watched *ret);
 
+/* Leaves out the services that the document does not change, whose faults must not undo a change unasked. */
+void api_watch_only_changed_services(const struct table *table, const struct apply_command *document,
+                                     struct watched *watched);
+
 /* Adds the watched services that keep getting clients, and whose VIPs, ports or `allow` the document changes.
  * No check shows a mistake in those. */
 void api_watch_busy_services(const struct api_call *call, const struct apply_command *document,

@@ -182,5 +182,5 @@ struct value *api_list_revisions(const struct api_call *call)
     const struct last_apply *last = &table->last_apply;
     return value_row(call->arena, "rows %p, last_apply %p", rows,
                      value_row(call->arena, "revision %ju, previous %ju, undone %d, is_current %d", last->revision, last->previous,
-                               last->state == UNDO_DONE, last->revision == table->revision));
+                               last->state == UNDO_DONE && !last->is_command, last->revision == table->revision && !last->is_command));
 }

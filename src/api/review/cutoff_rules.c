@@ -168,23 +168,37 @@ static const char *describe_risk(const struct service *before, const struct serv
     if (before->mode != after->mode) {
         return "gets another mode";
     }
-    if (api_service_narrows_allow(before, after)) {
-        return "allows fewer of them";
-    }
     if (before->check.role != after->check.role || !check_spec_runs_same(&before->check, &after->check)) {
         return "gets another check";
     }
     return nullptr;
 }
 
-/* A guarded command becomes a COMMAND_APPLY, which cannot rename. An undo would not restore a bar. */
+/* A guarded command becomes a COMMAND_APPLY, which cannot rename. An undo would not restore a bar, and must
+ * not widen `allow`. */
 static bool can_guard(const struct review *review, int slot, const struct service *after)
 {
     const struct service *before = &review->table->services[slot];
 
-    return !review->is_forced && review->table->format >= UNPROVEN_CHECKS_FORMAT &&
+    return !review->is_forced && review->table->format >= GUARDED_CHANGES_FORMAT &&
            !streq(review->call->request->op, "rollback") && streq(before->name, after->name) &&
-           role_bar_get_barred_backends(before) == 0 && !pause_covers_service(review->table, slot);
+           role_bar_get_barred_backends(before) == 0 && !api_service_narrows_allow(before, after) &&
+           !pause_covers_service(review->table, slot);
+}
+
+/* The clients that an `allow` shuts out may be the strangers that it is meant for, so the cluster must not
+ * let them back in unasked. */
+static bool warn_of_narrower_allow(struct review *review, const struct objection *warning,
+                                   const struct service *before, const struct service *after,
+                                   const char *clients)
+{
+    if (!api_service_narrows_allow(before, after)) {
+        return true;
+    }
+    return review_object(review, warning,
+                         "service %s has clients (%s), and allows fewer networks; only vipctl apply --undo "
+                         "takes that back by itself if it cuts most of them off",
+                         before->name, clients);
 }
 
 static bool review_service(struct review *review, const struct table *result, int slot)
@@ -194,7 +208,7 @@ static bool review_service(struct review *review, const struct table *result, in
     const struct objection warning = {
         .level = OBJECTION_WARNS, .cause = ERROR_UNSAFE, .section = "services", .name = after->name};
 
-    if (before->name[0] == '\0' || after->changed == before->changed || before->managed_by[0] != '\0' ||
+    if (before->name[0] == '\0' || after->created != before->created || after->changed == before->changed ||
         after->managed_by[0] != '\0') {
         return true;
     }
@@ -202,12 +216,8 @@ static bool review_service(struct review *review, const struct table *result, in
     if (clients == nullptr) {
         return true;
     }
-    if (after->created != before->created) {
-        /* A deletion says that the open connections are to end. */
-        return !api_is_service_busy(review->call, slot) ||
-               review_ports_of_service(review, result, slot, clients);
-    }
-    if (!review_ports_of_service(review, result, slot, clients)) {
+    if (!review_ports_of_service(review, result, slot, clients) ||
+        !warn_of_narrower_allow(review, &warning, before, after, clients)) {
         return false;
     }
     const char *risk = describe_risk(before, after, api_get_primary_service_report(review->call, slot));

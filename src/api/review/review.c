@@ -335,7 +335,7 @@ static bool may_affect_clients(const struct review *review)
     if (command->type == COMMAND_VIP_SET) {
         return may_affect_clients_of_vip(review->table, command->vip_set.vip, command->vip_set.set);
     }
-    if (command->type == COMMAND_SERVICE_SET || command->type == COMMAND_SERVICE_DELETE) {
+    if (command->type == COMMAND_SERVICE_SET) {
         return command->service.spec.managed_by[0] == '\0';
     }
     if (command->type == COMMAND_APPLY) {

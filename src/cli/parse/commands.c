@@ -503,7 +503,9 @@ static const struct command table[] = {
     {
         "service set", "SERVICE", SERVICES, "Change a service",
         "Attributes that you do not give keep their values. --vip, --port, --to, --backup and --allow each\n"
-        "replace the whole list. A backend that is in both the old and the new list keeps its connections.",
+        "replace the whole list. A backend that is in both the old and the new list keeps its connections.\n"
+        "If the service has clients, and none of its new backends works within three seconds, the cluster\n"
+        "undoes the change, unless you use --force.",
         "  vipctl service set web --add 10.0.0.13:8443 --remove 10.0.0.11:8443\n  vipctl service set web --add 10.0.0.12:8443=50\n", service_set_options, 1, 1, true,
         run_service_set,
     },

@@ -91,7 +91,6 @@ def test_wrong_changes_cost_little_and_page_nobody(say):
             assert "8080/tcp" in a.vipctl("diff", "--prune", "-f", path, code=UNSAFE)["unsafe"]
             a.vipctl("apply", "--prune", "-f", path, "--undo", code=UNSAFE)
             a.vipctl("service", "set", "shop", "--port", "88", code=UNSAFE)
-            a.vipctl("service", "del", "shop", code=UNSAFE)
             a.vipctl("vip", "set", "web", "--ports", "8080-8089", "--wait")
 
             for right, wrong in [("'a:8080', 'b:8080'", "'a:8090', 'b:8090'"), (":8081/primary", ":8091/primary")]:
@@ -113,7 +112,7 @@ def test_wrong_changes_cost_little_and_page_nobody(say):
 
 
 def wait_until_busy(node):
-    eventually(lambda: "keep coming" in node.vipctl_raw("service", "del", "shop", "--dry-run").stderr, every=0.5)
+    eventually(lambda: "keep coming" in node.vipctl_raw("service", "set", "shop", "--port", "88", "--dry-run").stderr, every=0.5)
 
 
 def test_a_wrong_change_of_a_service_undoes_itself_without_any_option(say):
@@ -124,7 +123,6 @@ def test_a_wrong_change_of_a_service_undoes_itself_without_any_option(say):
         for change in [
             ["service", "set", "shop", "--to", "a:8090,b:8090"],
             ["service", "set", "shop", "--to", "10.77.0.221:8080,10.77.0.222:8080"],
-            ["service", "set", "shop", "--allow", "10.78.0.0/24"],
             ["apply", "-f", write(cluster, "'a:8080', 'b:8080'", "'a:8090'")],
         ]:
             wait_until_busy(a)

@@ -43,7 +43,7 @@ def cluster(running):
     set_ready(running, *NUMBERS)
     yield running
     for row in running["a"].rows("service", "list"):
-        running["a"].vipctl("service", "del", row["name"], "--force")
+        running["a"].vipctl("service", "del", row["name"])
 
 
 def set_ready(cluster, *numbers):
@@ -217,7 +217,7 @@ def test_no_backend_is_up_before_the_load_balancer_is_attached_again(cluster):
         wait_until(lambda: node.vipctl("service", "show", "again")["backends"][0]["state"] == "up", "a backend is up", every=0.01)
 
     add_service_and_wait_until_up()
-    node.vipctl("service", "del", "again", "--force")
+    node.vipctl("service", "del", "again")
     wait_until(lambda: not has_balancer(node, "eth0"), "the load balancer is detached", every=0.01)
     add_service_and_wait_until_up()
     assert has_balancer(node, "eth0")

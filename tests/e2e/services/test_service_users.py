@@ -54,7 +54,7 @@ def running_cluster():
 def node(running_cluster):
     yield running_cluster["a"]
     for row in running_cluster["a"].rows("service", "list"):
-        running_cluster["a"].vipctl("service", "del", row["name"], "--force")
+        running_cluster["a"].vipctl("service", "del", row["name"])
 
 
 def connect_to_service(cluster, vip="10.77.1.1", port=80, source=0):
@@ -273,7 +273,7 @@ def test_allow_list_applies_to_processes_on_the_owner(running_cluster, node):
     for who, address in ((own.netns, f"{own.ip4}/32"), (outside, "10.77.0.199/32")):
         with connect_from(own.netns) as first, connect_from(outside) as second:
             assert first.recv(100) == second.recv(100) == b"10.77.0.201\n"
-            node.vipctl("service", "set", "shop", "--allow", address, "--force", "--wait")
+            node.vipctl("service", "set", "shop", "--allow", address, "--wait")
             assert (gets_reply(own.netns), gets_reply(outside)) == (who == own.netns, who == outside)
             assert (is_client_allowed("127.0.0.1"), is_client_allowed("10.77.0.199")) == (who == own.netns, who == outside)
             for one, netns in ((first, own.netns), (second, outside)):

@@ -43,7 +43,7 @@ def test_local_clients_keep_connections_when_the_vip_moves(say, family, translat
         scene.wait_all_connections_work("the owner has died", but=("nodes",))
         assert attached.has_balancer(scene.b, "lo")
         for mode in PORTS:
-            scene.b.vipctl("service", "del", mode, "--force")
+            scene.b.vipctl("service", "del", mode)
         scene.b.stop()  # After this pause all the daemon's timers expire together, and stay aligned.
         until = time.monotonic() + 1.1
         wait_until(lambda: time.monotonic() > until, "the time is over")

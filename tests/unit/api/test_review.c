@@ -800,6 +800,9 @@ static enum shop_verdict change_shop(const char *op, const char *change, unsigne
         assert_true(value_get_bool(result(bench, "wait"), "guarded", false));
         assert_int_equal(table->last_apply.previous, revision);
         assert_int_equal(table->kept[(table->n_kept - 1) % KEPT_MAX].revision, revision);
+        require(bench, "revisions", 0, "{}");
+        assert_int_equal(value_get_bool(result(bench, "last_apply"), "is_current", false),
+                         streq(op, "apply"));
     }
     close_bench(bench);
     return verdict;
@@ -819,16 +822,16 @@ static void test_a_change_of_a_busy_service_is_refused_or_guarded_if_it_may_cut_
         {"service.set", "{name: s, remove: [10.0.0.22]}", SHOP_ACCEPTED},
         {"service.set", "{name: s, add: [10.0.0.31]}", SHOP_ACCEPTED},
         {"service.set", "{name: s, set: {mode: dnat}}", SHOP_GUARDED},
-        {"service.set", "{name: s, set: {allow: [10.78.0.0/16]}}", SHOP_GUARDED},
-        {"service.set", "{name: s, set: {allow: [10.77.0.0/24]}}", SHOP_GUARDED},
+        {"service.set", "{name: s, set: {allow: [10.78.0.0/16]}}", SHOP_ACCEPTED},
+        {"service.set", "{name: s, set: {allow: [10.77.0.0/24], to: [10.0.0.31]}}", SHOP_ACCEPTED},
         {"service.set", "{name: s, set: {allow: [10.0.0.0/8]}}", SHOP_ACCEPTED},
         {"service.set", "{name: s, set: {http: /up}}", SHOP_GUARDED},
         {"service.set", "{name: s, set: {fall: 5}}", SHOP_ACCEPTED},
         {"service.set", "{name: s, set: {ports: [\"80\"]}}", SHOP_REFUSED},
         {"service.set", "{name: s, set: {ports: [80/udp, 443/udp]}}", SHOP_REFUSED},
         {"service.set", "{name: s, set: {ports: [80-90, \"443\"]}}", SHOP_ACCEPTED},
-        {"service.del", "{name: s}", SHOP_REFUSED},
-        {"apply", "{services: {}}", SHOP_REFUSED},
+        {"service.del", "{name: s}", SHOP_ACCEPTED},
+        {"apply", "{services: {}}", SHOP_ACCEPTED},
         {"apply", "{services: {renamed: {" SHOP "}}}", SHOP_ACCEPTED},
         {"apply", "{services: {}, vips: {}}", SHOP_ACCEPTED},
         {"apply", "{services: {s: {vips: [app], ports: [80, 443], to: [10.0.0.31], allow: all}}}",
