@@ -184,6 +184,9 @@ static unsigned execute_action(struct dispatcher *dispatcher, const struct actio
         holder_probes_send(modules->holder_probes, action->vip,
                            prober_knows_that_pings_pass(modules->prober, action->vip));
         break;
+    case ACT_WATCH:
+        owner_watch_set_owners(modules->owner_watch, action->number);
+        break;
     case ACT_HOOK:
         run_hook(modules, action);
         break;
@@ -466,6 +469,7 @@ static void run_self_checks(void *ud)
     give_back_working_memory_when_quiet(dispatcher);
     modules_use_stored_table_if_due(dispatcher->modules);
     modules_watch_stored_links(dispatcher->modules);
+    owner_watch_update_fence(modules->owner_watch);
     view_send_report(modules->view);
     /* Other nodes check their hook programs in view_send_report(), but the leader sends no such report. */
     if (core_leader(dispatcher->core) == dispatcher->context->self) {

@@ -584,6 +584,7 @@ static void create_vip_modules(struct modules *modules)
     modules->owed_releases = owed_releases_new(context, modules->hooks);
     modules->units = units_new(modules->context);
     modules->probe_engine = probe_engine_new(context);
+    modules->owner_watch = owner_watch_new(modules->context, modules->datagrams, modules->fence);
     modules->holder_probes = holder_probes_new(context, modules->probe_engine);
     modules->health = health_new(context, modules->host, modules->units, on_extra_check_run, modules);
     modules->refused_clients = refused_clients_new(modules->context, modules->fence, modules->health);
@@ -766,6 +767,7 @@ void modules_free(struct modules *modules)
     client_reports_free(modules->client_reports);
     health_free(modules->health);
     holder_probes_free(modules->holder_probes);
+    owner_watch_free(modules->owner_watch);
     probe_engine_free(modules->probe_engine);
     move_cleanup_free(modules->move_cleanup);
     resets_free(modules->resets);

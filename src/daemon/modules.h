@@ -15,6 +15,7 @@
 #include "daemon/cluster/join.h"
 #include "daemon/cluster/keys.h"
 #include "daemon/cluster/members.h"
+#include "daemon/cluster/owner_watch.h"
 #include "daemon/cluster/raft_node.h"
 #include "daemon/cluster/storage.h"
 #include "daemon/notify/notifications.h"
@@ -100,6 +101,7 @@ struct modules
     struct bootstrap *bootstrap;
     struct join *join;
     struct datagrams *datagrams;
+    struct owner_watch *owner_watch;
     struct channels *channels;
     struct packet_fence *fence;
     struct fence_map *fence_map;

@@ -37,6 +37,7 @@ enum action_type
     ACT_SUCCESSORS, /* the result of core_outlasts_hang() has changed for some VIP */
     ACT_BEACON,        /* send `beacon.content` in a request for the VIP `beacon.vip` */
     ACT_ECHO,          /* send an echo request to a stateless VIP; report a reply as EV_ECHO */
+    ACT_WATCH,         /* watch the kernels of the nodes in the set `number` from now on (echo_schedule.h); report EV_WATCH */
     ACT_EXIT,          /* orderly shutdown is complete */
 };
 

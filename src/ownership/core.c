@@ -7,6 +7,7 @@
 #include "ownership/holder/stateless/stateless_decision.h"
 #include "ownership/holder/stateless/stateless_requests.h"
 #include "ownership/holder/stateless/stateless_sightings.h"
+#include "ownership/holder/stateless/stateless_watch.h"
 #include "ownership/holder/successor.h"
 #include "ownership/lease/epoch.h"
 #include "ownership/lease/lease_request.h"
@@ -303,6 +304,9 @@ static void dispatch(struct core *core, const struct event *event, struct action
         return;
     case EV_ECHO:
         link_requests_record_echo(core, event);
+        return;
+    case EV_WATCH:
+        link_watch_record_replying(core, event->replying);
         return;
     case EV_HEALTH:
         health_result(core, event, actions);

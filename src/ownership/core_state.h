@@ -422,8 +422,11 @@ struct core
         time_ns lenient_by; /* who has yet to learn of it is promised as long as before, until then */
         time_ns brisk_by;   /* heartbeats keep the shorter interval until then */
         bool may_relax;     /* No VIP's failover waits for a lease that is shorter than half a second. */
+        bool may_slow_down; /* No VIP's failover waits for a lease at all. */
         time_ns relax_changed_at;
         time_ns relax_at; /* This node's heartbeats stay brisk until then. */
+        int watcher;      /* the voter that has last reported that it watches this node */
+        time_ns watched_until;
     } pace;
 
     struct /* delay.c */
@@ -548,6 +551,7 @@ struct core
         unsigned n_pages;        /* of a report about the governed VIPs */
         uint64_t servers;        /* the nodes that are no witnesses */
         uint64_t nodes;          /* the owners and previous owners of the governed VIPs */
+        uint64_t early_successors; /* the nodes that can take a VIP early */
         uint64_t early_owners;   /* the owners of `early` */
         uint64_t covered_owners; /* those that own no other governed VIP */
         bool has_vip_without_owner;
@@ -582,15 +586,16 @@ struct core
         uint64_t passing, failing;            /* the checks that it rests on */
         time_ns survey_at;                    /* the earliest time for its next update */
         time_ns fitness_changed_at;
-        time_ns repeated_at[NODES_MAX]; /* when each node last repeated its latest heartbeat */
     } link_reports;
 
-    struct /* stateless/link_repeats.c */
+    struct /* stateless/stateless_watch.c */
     {
-        uint64_t successors; /* the nodes that get the repeats */
-        bool are_successors_known;
-        time_ns next_at; /* when the next repeat is due, or 0 */
-    } link_repeats;
+        uint64_t owners;         /* the nodes that this one watches */
+        uint64_t replying;       /* those of them whose kernels reply */
+        uint64_t lost;           /* the nodes that have stopped replying since their last heartbeat */
+        uint64_t lost_by_others; /* those that another watcher has reported so */
+        time_ns choose_at;       /* when `owners` is chosen again, or 0 */
+    } watch;
 
     struct /* stateless/stateless_requests.c */
     {
@@ -853,6 +858,7 @@ struct core
         uint64_t missing; /* the nodes whose heartbeats have stopped */
         struct heartbeat told; /* as last sent */
         time_ns rested_at; /* the last one that said that it rests */
+        time_ns slow_at; /* the last one that announced the slow interval */
         time_ns unhurried_at; /* the last one that did not request a short lease */
         time_ns rests_since; /* the first of those since then that say so; 0: the last did not */
         time_ns next_at; /* next heartbeat in turn */

@@ -39,6 +39,7 @@ enum event_type
     EV_PROBE,     /* the probe of a VIP is over */
     EV_BEACON,    /* a beacon has arrived on a VIP's link */
     EV_ECHO,      /* a stateless VIP has replied to ACT_ECHO */
+    EV_WATCH,     /* a node of ACT_WATCH has begun or ceased to reply */
     EV_HEALTH,    /* a health check of this node has come to a result */
     EV_REACHED,   /* a node that could not be sent to can be now */
     EV_ASKED,     /* what this node found out about VIPs that it asked as a client does */
@@ -182,6 +183,7 @@ struct event
             const struct beacon *content; /* valid during the step only */
         } beacon;
         struct addr echo;
+        uint64_t replying; /* EV_WATCH: a set of nodes */
         struct
         {
             uint16_t vip;

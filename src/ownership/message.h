@@ -74,6 +74,7 @@ struct ack
     uint64_t run, seq; /* of the heartbeat that is acked; seq 0: none is */
     uint32_t lease_us; /* as in struct answer */
     uint32_t kept_us;  /* how long it has waited for this heartbeat */
+    bool is_watching;  /* as in struct answer */
 };
 
 /* The connections that a node still serves for stateless VIPs that it does not hold (docs/design/kept-connections.md). */
@@ -101,10 +102,12 @@ struct stateless_report
     struct slot_set held;      /* the VIPs that it holds, by its lease or by the link's decision */
     struct slot_set unfit;     /* the VIPs that it cannot serve, with the rest of their groups */
     uint64_t answering_owners; /* the holders that it does not hear, and that answer it on the link */
+    uint64_t lost_owners;      /* the owners whose kernels have stopped replying to its watch */
     bool is_complete;          /* The node knows its table. Otherwise the report is empty. */
     bool is_unrecorded;        /* Its table lacks the present state of its interfaces or required checks. */
     bool is_drained;           /* by its own table */
-    bool is_relaxed;           /* The receiver gets the next heartbeat only after the relaxed interval. */
+    bool is_relaxed;           /* The next heartbeat follows only after the relaxed interval. */
+    bool is_slow;              /* That interval is the slow one. */
 };
 
 /* A report in an ARP request or a neighbour solicitation, for nodes that share only the VIPs' link. */
@@ -215,6 +218,7 @@ struct answer
     uint32_t epoch; /* the epoch of the voter's table. */
     uint32_t silence_ms; /* how late one of the receiver's last heartbeats came, or 0 (delay.c). */
     bool is_returning;   /* as in struct heartbeat. */
+    bool is_watching;    /* The receiver's kernel replies to the voter's watch. */
     uint64_t resigned_number; /* the pair's terms under which the voter has resigned (P6), or 0. */
     uint8_t n_promises;
     struct promise_report promises[ANSWER_REPORTS_MAX];

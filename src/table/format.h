@@ -35,6 +35,7 @@
  *   moves record whether they were forced, and a VIP has the origin of its planned move.
  * - The members of an outage, ordinary outages, and the gap of a failover (serving.md).
  * - The checks that fail only because of their hold-down, in heartbeats, `COMMAND_HEALTH` and checks.
+ * - The echoes that watch an owner (stateless.md), and the slow lease. Heartbeats and acks report both.
  * - Nothing is stored or reported for dead ports (table/stored/dead_ports.h).
  */
 
@@ -47,6 +48,7 @@
 #define ROLE_ANSWERS_FORMAT 11 /* A role check only passes or fails, and no former primary is barred. */
 #define SENDER_TURNS_FORMAT 11 /* A node does not report that it is delivering a message. */
 #define UNPROVEN_CHECKS_FORMAT 11 /* Every check counts as having passed before. */
+#define WATCH_FORMAT 11 /* No node watches an owner's kernel, and owners repeat their relaxed heartbeats. */
 
 /* ------------------------------------------------------------------ format 10 */
 

@@ -295,6 +295,11 @@ static uint32_t get_longest_timeout_ms(const struct table *table)
     return base->suspect_ms + room_ms * DRIFT_DIVISOR / (DRIFT_DIVISOR + 1);
 }
 
+bool timing_allows_slow_lease(const struct table *table)
+{
+    return table->format >= WATCH_FORMAT && get_longest_timeout_ms(table) >= TIMING_SLOW_TIMEOUT_MS;
+}
+
 uint32_t timing_grant_timeout_ms(const struct table *table, uint32_t requested_ms)
 {
     if (requested_ms == 0 || !timing_is_per_node(table)) {

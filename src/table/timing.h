@@ -21,6 +21,9 @@
 /* A node for which a needless move is costly requests this heartbeat timeout. Its lease lasts half a second.
  */
 #define TIMING_PATIENT_TIMEOUT_MS 460u
+/* While no VIP's failover waits for a lease, all nodes have this heartbeat interval and this timeout. */
+constexpr uint32_t TIMING_SLOW_INTERVAL_MS = 200;
+constexpr uint32_t TIMING_SLOW_TIMEOUT_MS = 4 * TIMING_SLOW_INTERVAL_MS;
 
 #define TIMING_TEXT_SIZE NAME_SIZE
 #define TIMING_ERROR_SIZE 192
@@ -91,6 +94,9 @@ bool timing_needs_patient_lease(const struct table *table, int node);
 /* Returns whether the settings let all nodes have a lease of half a second, and send heartbeats less often.
  */
 bool timing_allows_relaxed_heartbeats(const struct table *table);
+
+/* Returns whether the data format and the ceiling allow TIMING_SLOW_TIMEOUT_MS. */
+bool timing_allows_slow_lease(const struct table *table);
 
 /* Returns the heartbeat timeout that is granted for a request. A request of 0 stands for none. */
 uint32_t timing_grant_timeout_ms(const struct table *table, uint32_t requested_ms);

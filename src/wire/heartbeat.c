@@ -49,7 +49,8 @@ static FIELDS(ACK,
     UINT(ack, run),
     UINT(ack, seq),
     UINT_UPTO(ack, lease_us, TIMING_MAX_MS * 1000u),
-    UINT(ack, kept_us));
+    UINT(ack, kept_us),
+    BOOL(ack, is_watching, .since = WATCH_FORMAT));
 
 static FIELDS(RELEASE_SET,
     UINT(release_set, index),
@@ -63,7 +64,9 @@ static FIELDS(STATELESS_REPORT,
     BYTES(stateless_report, unfit.bytes, unfit.n_bytes),
     UINT(stateless_report, answering_owners),
     UINT_UPTO(stateless_report, page, (VIPS_MAX - 1) / SLOT_SET_SLOTS),
-    BOOL(stateless_report, is_relaxed));
+    BOOL(stateless_report, is_relaxed),
+    BOOL(stateless_report, is_slow, .since = WATCH_FORMAT),
+    UINT(stateless_report, lost_owners, .since = WATCH_FORMAT));
 
 static const struct field HEARTBEAT[] = {
     UINT(heartbeat, from),
@@ -220,7 +223,8 @@ static FIELDS(ANSWER_HEAD,
     UINT_UPTO(answer, epoch, EPOCH_MAX),
     UINT(answer, silence_ms),
     BOOL(answer, is_returning),
-    UINT(answer, resigned_number));
+    UINT(answer, resigned_number),
+    BOOL(answer, is_watching, .since = WATCH_FORMAT));
 
 static FIELDS(ANSWER,
     ITEM_PART(ANSWER_HEAD),

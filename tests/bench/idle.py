@@ -12,9 +12,9 @@ from rest import LOOK_S, REFRESH_PERIOD_S, cpu_s
 from rival import Keepalived
 
 ADVERT_S = 0.02
-TARGETS = {"exclusive": 1.5, "stateless": 2}
+TARGETS = {"exclusive": 1.5, "stateless": 1.5}
 MANY_VIPS = 1000
-MANY_VIPS_TARGET = 1.3
+MANY_VIPS_TARGET = 1.5
 FOLLOW_UPS_S = 110  # After this time, the repeated announcements and the first probes of so many VIPs are over.
 
 

@@ -171,7 +171,8 @@ def compare(rows):
     references = {THREE: (RIVAL, THREE), PAIR: (RIVAL, PAIR), MIXED: (RIVAL, THREE), STALLED: (RIVAL, STALLED), MANY: (VIPD, THREE)}
     ratios = []
     for setup, reference in references.items():
-        compared, target = ("one VIP", 1.5) if setup == MANY else ("keepalived", 1)
+        compared = "one VIP" if setup == MANY else "keepalived"
+        target = {THREE: 0.8, PAIR: 0.8, MANY: 1.5}.get(setup, 1)
         for family in (4, 6):
             ratios.append((f"{setup}, IPv{family}, to {compared}", medians[VIPD, setup, family] / medians[*reference, family], target))
     moves = [(f"{row['setup']}: moves in {row['rounds']} rounds in which the holder's {row['fault']}", row["moves"], 0)

@@ -295,6 +295,9 @@ unsigned act_execute(struct sim_node *node, const struct action *action)
     case ACT_ECHO:
         foreign_send_echo(node, action->vip);
         break;
+    case ACT_WATCH:
+        watch_set_owners(node, action->number);
+        break;
     case ACT_DEFEND:
         act_defend(node, action->vip);
         break;

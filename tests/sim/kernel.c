@@ -115,6 +115,7 @@ void kernel_lease(struct sim_node *node, uint64_t end)
         return; /* The fence in the kernel, if there is one, keeps the lease of an earlier run. */
     }
     node->kernel.lease_end = end;
+    node->kernel.echo_token = node->run;
     node->kernel.lease_epoch = node->table->epoch.number;
     oracle_all_holders(node);
 }

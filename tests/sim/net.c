@@ -265,6 +265,18 @@ void net_beacon(int from, int to, int address, const struct beacon *beacon)
     }
 }
 
+uint64_t net_time_round_trip(int from, int to)
+{
+    /* The packet fence of `to` replies ahead of its firewall. */
+    bool is_open = world.nodes[to].has_closed_firewall || (!is_cut(from, to, INPUT_DATAGRAM) && !is_cut(to, from, INPUT_DATAGRAM));
+
+    if (!is_open || world.nodes[from].has_closed_firewall || (!world.calm && chance_permille(&world.net, 2 * world.loss))) {
+        return 0;
+    }
+    uint64_t there_ns = delay(from, to, INPUT_DATAGRAM);
+    return world.now + there_ns + delay(to, from, INPUT_DATAGRAM);
+}
+
 void net_echo_reply(int to, int address)
 {
     if (world.calm || !chance_permille(&world.net, world.loss)) {

@@ -39,6 +39,7 @@ static uint64_t next_timer(const struct sim_node *node)
     own = node->adopt_due < own ? node->adopt_due : own;
     own = MIN(own, node->attach_due);
     own = MIN(own, sender_get_due_time(node));
+    own = MIN(own, watch_get_due_time(node));
 
     /* With --clients, sender.c announces and probes, and the kernel delays no addition. */
     const int end = world.clients ? 0 : MAX(stateless_get_vip_table(node)->vips_end, ADDRS);
@@ -464,6 +465,9 @@ static bool timer(struct sim_node *node)
         }
         return true;
     }
+    if (watch_run_due_timer(node)) {
+        return true;
+    }
     if (node->adopt_due <= own) {
         kernel_adopt_late(node);
         return true;
@@ -526,6 +530,7 @@ static void open_process(struct sim_node *node)
     memset(node->asked, 0, sizeof node->asked);
     memset(node->kept, 0, sizeof node->kept);
     memset(node->sent_at, 0, sizeof node->sent_at);
+    node->watch = (struct sim_watch){0};
     node->shut = SHUT_NOT;
     memset(&node->report, 0, sizeof node->report);
 }

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "ownership/core.h"
+#include "ownership/holder/stateless/echo_schedule.h"
 #include "io/raft/replica.h"
 #include "table/branch.h"
 #include "wire/heartbeat.h"
@@ -199,6 +200,7 @@ struct sim_kernel
     uint32_t lease_epoch; /* the epoch in which that lease was granted */
     address_set by_link;    /* the VIPs that pass until `link_deadline`, too */
     uint64_t link_deadline; /* own clock */
+    uint64_t echo_token;    /* the run whose fence is attached */
     bool link_up;
     uint64_t inherited_lease_end; /* The daemon stores it with the boot id, so it ends with the kernel. */
 };
@@ -298,6 +300,12 @@ struct call /* a client's change that was proposed here */
     int session;
 };
 
+struct sim_watch
+{
+    struct echo_schedule schedule;
+    uint64_t reply_at[NODES_MAX]; /* when the next reply of the owner in that slot arrives, or 0 */
+};
+
 struct sim_node
 {
     int slot;      /* the host: not its slot in a table */
@@ -369,6 +377,7 @@ struct sim_node
     struct announcing announcing[VIPS_MAX];
     int about_to_announce; /* VIP slot whose may-hold has been asked, or -1 */
     struct probing probing[VIPS_MAX];
+    struct sim_watch watch;
     struct hooking hooking[VIPS_MAX][HOOKING_KINDS_N];
     uint64_t asked[VIPS_MAX], kept[VIPS_MAX]; /* by which move: nobody answered; owned before it started */
     enum shut shut;
@@ -575,6 +584,12 @@ bool net_carries_frames(int host, int other); /* in both directions */
 void net_probe(int from, int to, int address);
 void net_beacon(int from, int to, int address, const struct beacon *beacon);
 void net_echo_reply(int to, int address);
+uint64_t net_time_round_trip(int from, int to); /* when the reply to a watcher's echo arrives; 0 = it is lost */
+
+/* watch.c */
+void watch_set_owners(struct sim_node *node, uint64_t owners);
+uint64_t watch_get_due_time(const struct sim_node *node); /* own clock */
+bool watch_run_due_timer(struct sim_node *node);
 void net_cut(int from, int to, unsigned channels, bool on);
 void net_open(void);
 void net_started(int to);  /* what was sent to it so far was sent to an earlier run; some of it arrives only now */

@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/big_endian.h"
 #include "base/throttle.h"
 #include "daemon/cluster/marking.h"
+#include "io/fence/ebpf/echo_map.h"
 #include "wire/flows.h"
 #include "wire/heartbeat.h"
 
@@ -51,6 +53,21 @@ static struct marking *get_marking(struct datagrams *datagrams, const struct nod
     return &path->marking;
 }
 
+/* The socket counts a datagram that is lost. */
+static void send_datagram(struct datagrams *datagrams, const struct node *node, const uint8_t *bytes, size_t len, bool is_marked)
+{
+    if (is_marked) {
+        (void)datagram_send(datagrams->datagram, &node->at, bytes, len);
+    } else {
+        (void)datagram_send_unmarked(datagrams->datagram, &node->at, bytes, len);
+    }
+}
+
+void datagrams_send_unsealed(struct datagrams *datagrams, const struct node *node, const uint8_t *bytes, size_t len)
+{
+    send_datagram(datagrams, node, bytes, len, get_marking(datagrams, node)->has_worked);
+}
+
 /* Nothing is sent to a node before there is a connection to it (EV_REACHED then). Returns whether there has been one. */
 static bool seal_and_send(struct datagrams *datagrams, const struct node *node, const uint8_t *bytes, size_t len, bool is_marked)
 {
@@ -59,12 +76,7 @@ static bool seal_and_send(struct datagrams *datagrams, const struct node *node, 
     if (datagrams->datagram == NULL || peers_seal(members_peers(datagrams->members), node->id, bytes, len, sealed) != 0) {
         return false;
     }
-    /* The socket counts a datagram that is lost. */
-    if (is_marked) {
-        (void)datagram_send(datagrams->datagram, &node->at, sealed, len + SEAL_OVERHEAD);
-    } else {
-        (void)datagram_send_unmarked(datagrams->datagram, &node->at, sealed, len + SEAL_OVERHEAD);
-    }
+    send_datagram(datagrams, node, sealed, len + SEAL_OVERHEAD, is_marked);
     return true;
 }
 
@@ -106,7 +118,8 @@ void datagrams_send_heartbeat_ack(struct datagrams *datagrams, uint64_t to, cons
 /* ----------------------------------------------------------------
  * Datagrams of other members as they come: whose they are, and for which part. */
 
-static_assert(DATAGRAM_MAX + SEAL_OVERHEAD == PACKET_MAX && PEERS_SESSIONS_MAX <= DATAGRAM_ALLOW_MAX, "what io/ has room for");
+static_assert(DATAGRAM_MAX + SEAL_OVERHEAD == PACKET_MAX && PEERS_SESSIONS_MAX < DATAGRAM_ALLOW_MAX, "what io/ has room for");
+static_assert(offsetof(struct fence_echo_half, token) + sizeof(uint32_t) == SEAL_ID_LOW, "one filter passes sessions and echoes");
 
 #define DROPS_TOLD_EVERY_MS 60000
 #define DROPS_NEWS 1000 /* dropped by the kernel since it was last told */
@@ -186,6 +199,13 @@ static bool receive_mark_message(struct datagrams *datagrams, uint64_t id, const
     return is_probe || is_reply;
 }
 
+/* An echo arrives here if the packet fence has not seen it, for example because of IPsec. That is no fault, and no attack. */
+static bool is_echo(const struct datagrams *datagrams, const uint8_t *bytes, size_t len)
+{
+    return len >= sizeof(struct fence_echo_half) &&
+           big_endian_get(bytes + offsetof(struct fence_echo_half, token), sizeof(uint64_t)) == datagrams->context->incarnation;
+}
+
 /* The session says whose it is. */
 static void datagrams_received(void *ud, const struct endpoint *from, const void *data, size_t len)
 {
@@ -194,6 +214,9 @@ static void datagrams_received(void *ud, const struct endpoint *from, const void
     uint64_t id;
 
     if (!datagrams->context->table->cluster_id) {
+        return;
+    }
+    if (is_echo(datagrams, data, len)) {
         return;
     }
     int rv = peers_open(members_peers(datagrams->members), data, len, plain, &len, &id);
@@ -210,11 +233,11 @@ static void datagrams_received(void *ud, const struct endpoint *from, const void
     }
 }
 
-/* The kernel drops what has none of the sessions that there are. */
+/* The kernel drops what has none of the sessions that there are, nor the token of echoes. */
 void datagrams_update_filter(struct datagrams *datagrams)
 {
     uint64_t ids[PEERS_SESSIONS_MAX];
-    uint32_t words[PEERS_SESSIONS_MAX];
+    uint32_t words[PEERS_SESSIONS_MAX + 1];
     if (!datagrams->datagram || !members_peers(datagrams->members)) {
         return;
     }
@@ -222,7 +245,8 @@ void datagrams_update_filter(struct datagrams *datagrams)
     for (size_t i = 0; i < n; i++) {
         words[i] = (uint32_t)ids[i];
     }
-    if (log_error(LOG_FATAL, "filtering datagrams", datagram_allow(datagrams->datagram, SEAL_ID_LOW, words, n))) {
+    words[n] = (uint32_t)datagrams->context->incarnation;
+    if (log_error(LOG_FATAL, "filtering datagrams", datagram_allow(datagrams->datagram, SEAL_ID_LOW, words, n + 1))) {
         context_stop(datagrams->context, 1); /* the new session would be cut off */
     }
 }

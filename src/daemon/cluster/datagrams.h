@@ -44,6 +44,10 @@ void datagrams_send_heartbeat_ack(struct datagrams *datagrams, uint64_t to, cons
  */
 void datagrams_send_flows(struct datagrams *datagrams, int node, const uint8_t *bytes, size_t len);
 
+/* Sends a datagram as it is. That suits only an echo request, which the member's kernel answers. */
+void datagrams_send_unsealed(struct datagrams *datagrams, const struct node *node, const uint8_t *bytes,
+                             size_t len);
+
 /* Returns the socket's counters. */
 const struct datagram_counters *datagrams_get_counters(const struct datagrams *datagrams);
 

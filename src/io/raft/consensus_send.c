@@ -149,7 +149,8 @@ static uint64_t seldom_ms(const struct consensus *c, const struct consensus_foll
     uint64_t heartbeat = c->options.heartbeat_ms;
     uint64_t seldom = SPARE_ONE_IN * heartbeat * 2 <= c->options.election_ms ? SPARE_ONE_IN * heartbeat : heartbeat;
 
-    bool follows = c->now_ms - follower->heard_ms < seldom && (follower->waits_ms == 0 || c->now_ms - follower->waits_ms < c->options.election_ms);
+    bool is_heard = c->now_ms - follower->heard_ms < MAX(seldom, c->options.election_ms / 2);
+    bool follows = is_heard && (follower->waits_ms == 0 || c->now_ms - follower->waits_ms < c->options.election_ms);
 
     return follows && seldom < RARE_MS ? RARE_MS : seldom;
 }

@@ -2,7 +2,6 @@
 
 #include "ownership/beat/beat_private.h"
 #include "ownership/holder/stateless/stateless_decision.h"
-#include "ownership/holder/stateless/link_repeats.h"
 #include "ownership/holder/stateless/stateless_reports.h"
 #include "ownership/holder/second_holders.h"
 #include "ownership/holder/release.h"
@@ -224,7 +223,6 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     }
     if (now < at && !freed && !core->due.ack) {
         core_deadline(actions, at);
-        link_repeats_step(core, now, actions);
         return;
     }
     time_ns rest = rest_of(core);
@@ -252,6 +250,9 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     if (beat.rests) {
         core->beat.rested_at = now;
     }
+    if (beat.stateless.is_slow) {
+        core->beat.slow_at = now;
+    }
     uint64_t owners_to_tell = second_holders_list_recipients(core);
     core->beat.told = beat;
     schedule_next_heartbeat(core, now);
@@ -262,16 +263,13 @@ void beat_step(struct core *core, time_ns now, struct actions *actions)
     if (epoch_is_table_behind(core)) {
         to = 0; /* The heartbeat would name one epoch, and report the log indexes of another. */
     }
-    uint64_t successors = link_repeats_begin(core, beat.stateless.is_relaxed && to != 0, now);
     for (int i = 0; i < core->nodes_end; i++) {
         if (in_set(to, i) && i != core->slot && core->table->nodes[i].used) {
             struct heartbeat *told = &core_act(actions, ACT_HEARTBEAT, core->table->nodes[i].id)->heartbeat;
             *told = beat;
-            told->stateless.is_relaxed &= !in_set(successors, i);
             voter_attach_owed_ack(core, i, told, now);
         }
     }
-    link_repeats_step(core, now, actions);
     core_deadline(actions, next_beat(core, now));
     if (!core->agent.running && majority_of(core->table->voters) == 1) {
         actions->more = true; /* its own ack is all that it waits for */

@@ -2,6 +2,7 @@
 
 #include "ownership/beat/beat_private.h"
 #include "ownership/holder/stateless/stateless_reports.h"
+#include "ownership/holder/stateless/stateless_watch.h"
 #include "ownership/holder/roll_call.h"
 #include "ownership/holder/second_holders.h"
 #include "ownership/lease/epoch.h"
@@ -25,9 +26,9 @@ void beat_receive(struct core *core, const struct heartbeat *heartbeat, time_ns 
     }
     const struct hearing *h = &core->hearing[node];
     if (RULE(V1_SEQ) && h->heard && heartbeat->run == h->last.run && heartbeat->seq <= h->last.seq) {
-        link_reports_record_repeat(core, node, heartbeat, now);
         return; /* V1: only a newer seq of the run counts */
     }
+    link_watch_record_heartbeat(core, node, heartbeat);
     link_reports_record_heartbeat(core, node, heartbeat);
     voter_record_heartbeat(core, node, heartbeat, now);
     reach_record_heartbeat(core, node, heartbeat, now);

@@ -7,7 +7,8 @@
 #include "ownership/holder/stateless/stateless_reports.h"
 
 #define ACTIONS_PER_STEP_MAX 64
-#define ABSENCE_MAX_NS (5000 * MS) /* No connections are kept across a longer absence. */
+constexpr time_ns LATENESS_MAX_NS = 60 * MS; /* A successor does not wait for a second slow heartbeat. */
+#define ABSENCE_MAX_NS (5000 * MS)           /* No connections are kept across a longer absence. */
 
 void second_holders_record_suspicion(struct core *core, time_ns now)
 {
@@ -27,24 +28,23 @@ void second_holders_record_end(struct core *core, unsigned vip, time_ns now)
 }
 
 /* Returns whether other nodes may have taken this node's VIPs early, because it hears none of them. */
-static bool may_have_been_replaced(const struct core *core, time_ns now)
+static bool may_have_been_replaced(const struct core *core, time_ns now, struct actions *actions)
 {
     time_ns heard = 0;
-    bool is_relaxed = false;
+    time_ns interval = 0;
 
     if (!in_set(core->link.early_owners, core->slot)) {
         return false;
     }
     FOR_BITS(voter, core->table->voters & core->link.servers) {
         if (voter != core->slot && core->table->nodes[voter].status == NODE_ADMITTED) {
-            time_ns heard_at =
-                core->voted ? link_reports_get_heard_at(core, voter) : core->replies.replied_at[voter];
-            heard = MAX(heard, heard_at);
-            is_relaxed |= core->hearing[core->voted ? voter : core->slot].last.stateless.is_relaxed;
+            heard = MAX(heard, core->voted ? core->hearing[voter].heard : core->replies.replied_at[voter]);
+            interval = MAX(interval, pace_get_interval_of_node(core, core->voted ? voter : core->slot));
         }
     }
-    return heard != 0 && now > heard + link_reports_get_patience(core, is_relaxed) &&
-           now < heard + ABSENCE_MAX_NS;
+    time_ns overdue_at = heard + MIN(link_reports_get_patience(interval), interval + LATENESS_MAX_NS);
+    core_deadline(actions, now < overdue_at ? overdue_at : NEVER);
+    return heard != 0 && now >= overdue_at && now < heard + ABSENCE_MAX_NS;
 }
 
 /* Has the VIPs announced that have moved after the log index, or that this node holds by the link's decision.
@@ -110,7 +110,7 @@ void second_holders_step(struct core *core, time_ns now, struct actions *actions
     if (core->slot == SLOT_NONE || core->agent.awaits_fence) {
         return;
     }
-    if (may_have_been_replaced(core, now)) {
+    if (may_have_been_replaced(core, now, actions)) {
         second_holders_record_suspicion(core, now);
     }
     hook_repeat_step(core, now, actions);

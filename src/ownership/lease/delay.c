@@ -142,7 +142,8 @@ void delay_record_heartbeat(struct core *core, int node, const struct heartbeat 
     struct hearing *h = &core->hearing[node];
     time_ns now = core->last_now;
     time_ns previous_at = h->heard;
-    time_ns interval = pace_get_longest_interval(core) * (h->last.rests ? REST_INTERVALS : 1);
+    time_ns interval = MAX(pace_get_longest_interval(core), pace_get_interval_of_node(core, node)) *
+                       (h->last.rests ? REST_INTERVALS : 1);
 
     bool is_consecutive =
         previous_at != 0 && h->last.run == heartbeat->run && heartbeat->seq == h->last.seq + 1;
@@ -192,7 +193,7 @@ static void record_reported_silence(struct core *core)
  * time of that heartbeat, and `before` the send time of the one that a majority had replied to previously. */
 static void record_network_delay(struct core *core, time_ns before, time_ns sent)
 {
-    time_ns interval = core_interval(core) * (core->beat.rested_at >= before ? REST_INTERVALS : 1);
+    time_ns interval = pace_get_recent_interval(core) * (core->beat.rested_at >= before ? REST_INTERVALS : 1);
     time_ns round_trip = core->delays.round_trip;
     /* The gap is measured between send times, so that a long round trip does not look like a loss. */
     time_ns gap = sent - before;

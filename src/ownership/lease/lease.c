@@ -34,8 +34,9 @@ static bool take_ack(struct core *core, int voter, uint64_t seq, time_ns lease, 
 void lease_ack(struct core *core, int voter, const struct ack *ack, time_ns now)
 {
     if (ack->run == core->run || !RULE(N1_RUN)) {
-        time_ns kept = ack->kept_us * 1000ull, interval = core_interval(core);
+        time_ns kept = ack->kept_us * 1000ull, interval = pace_get_recent_interval(core);
         core->lease.kept = MIN(kept, interval);
+        pace_record_watcher(core, voter, ack->is_watching, now);
         delay_record_reply(core, voter, ack->seq, core->lease.kept, 0);
         (void)take_ack(core, voter, ack->seq, granted_by(core, ack->lease_us), now);
     }
@@ -52,6 +53,7 @@ void lease_answer(struct core *core, const struct answer *answer, time_ns now)
     }
     core->replies.replied_at[voter] = now;
     if (answer->run == core->run) {
+        pace_record_watcher(core, voter, answer->is_watching, now);
         delay_record_reply(core, voter, answer->seq, 0, answer->silence_ms);
     }
     if (answer->run == core->run && answer->seq > core->lease.returned_seq) {

@@ -82,9 +82,16 @@ void pace_update_relaxing(struct core *core, time_ns now);
 void pace_postpone_relaxing(struct core *core, time_ns now);
 /* Returns whether this node's heartbeats have the relaxed interval, instead of the timing's brisk one. */
 bool pace_is_relaxed(const struct core *core);
+/* Returns whether they have the slow interval, which is longer still. */
+bool pace_is_slow(const struct core *core);
+/* Records whether a voter's ack says that it watches this node's kernel. */
+void pace_record_watcher(struct core *core, int voter, bool is_watching, time_ns now);
+/* Returns the longest interval of this node's heartbeats for which acks may still arrive. */
+time_ns pace_get_recent_interval(const struct core *core);
+/* Returns the interval that the node's last heartbeat has announced. */
+time_ns pace_get_interval_of_node(const struct core *core, int node);
 time_ns pace_get_brisk_interval(const struct core *core);
-time_ns pace_get_relaxed_interval(const struct core *core);
-/* Returns the interval that another node may use, even if this node does not. */
+/* Returns the interval that another node may use unless it announces the slow one, even if this node does not. */
 time_ns pace_get_longest_interval(const struct core *core);
 /* Returns whether the interval has just changed, so that a longer gap between heartbeats is no delay. */
 bool pace_may_intervals_differ(const struct core *core, time_ns now);

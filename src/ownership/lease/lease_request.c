@@ -131,6 +131,9 @@ static uint32_t get_least_timeout_ms(const struct core *core)
     /* The successors of stateless VIPs do not wait for the lease, so it may bridge a stall of the daemon. */
     bool is_covered =
         in_set(core->link.covered_owners, core->slot) && table->settings.min_lease == MIN_LEASE_PATIENT;
+    if (core->pace.may_slow_down) {
+        return TIMING_SLOW_TIMEOUT_MS;
+    }
     if (core->request.is_patient || is_covered || core->pace.may_relax) {
         return MAX(table->timing.suspect_ms, TIMING_PATIENT_TIMEOUT_MS);
     }

@@ -15,8 +15,11 @@
  */
 
 #include "ownership/lease/lease_private.h"
+#include "table/format.h"
 
 #define RELAXED_INTERVALS 3
+constexpr time_ns SLOW_INTERVAL_NS = TIMING_SLOW_INTERVAL_MS * MS;
+constexpr time_ns SLOW_TIMEOUT_NS = TIMING_SLOW_TIMEOUT_MS * MS;
 /* By this time, the voters have the node's request for a lease that allows relaxed heartbeats. */
 #define RELAX_AFTER_NS (2000 * MS)
 
@@ -44,14 +47,36 @@ time_ns pace_get_brisk_interval(const struct core *core)
            MS;
 }
 
-time_ns pace_get_relaxed_interval(const struct core *core)
+static time_ns get_relaxed_interval(const struct core *core)
 {
     return RELAXED_INTERVALS * core->table->timing.interval_ms * MS;
 }
 
+void pace_record_watcher(struct core *core, int voter, bool is_watching, time_ns now)
+{
+    if (is_watching) {
+        core->pace.watcher = voter;
+        core->pace.watched_until = now + SLOW_TIMEOUT_NS;
+    } else if (voter == core->pace.watcher) {
+        core->pace.watched_until = 0;
+    }
+}
+
 bool pace_is_relaxed(const struct core *core)
 {
-    return core->pace.may_relax && core->last_now < core->lease.end && core->last_now >= core->pace.relax_at;
+    time_ns now = core->last_now;
+
+    /* Without a watcher, only its heartbeats show the successors that an owner is alive. */
+    if (in_set(core->link.early_owners, core->slot) && now >= core->pace.watched_until) {
+        return false;
+    }
+    return core->pace.may_relax && now < core->lease.end && now >= core->pace.relax_at;
+}
+
+bool pace_is_slow(const struct core *core)
+{
+    return core->pace.may_slow_down && pace_is_relaxed(core) &&
+           core->lease.supported_until >= core->lease.supported + SLOW_TIMEOUT_NS;
 }
 
 void pace_postpone_relaxing(struct core *core, time_ns now)
@@ -62,12 +87,36 @@ void pace_postpone_relaxing(struct core *core, time_ns now)
 /* Returns the interval between this node's heartbeats. */
 time_ns core_interval(const struct core *core)
 {
-    return pace_is_relaxed(core) ? pace_get_relaxed_interval(core) : pace_get_brisk_interval(core);
+    if (pace_is_slow(core)) {
+        return SLOW_INTERVAL_NS;
+    }
+    return pace_is_relaxed(core) ? get_relaxed_interval(core) : pace_get_brisk_interval(core);
+}
+
+time_ns pace_get_recent_interval(const struct core *core)
+{
+    bool was_slow = core->beat.slow_at != 0 && core->last_now < core->beat.slow_at + SLOW_TIMEOUT_NS;
+
+    return was_slow ? MAX(SLOW_INTERVAL_NS, core_interval(core)) : core_interval(core);
+}
+
+time_ns pace_get_interval_of_node(const struct core *core, int node)
+{
+    const struct heartbeat *last = &core->hearing[node].last;
+
+    if (last->stateless.is_slow) {
+        return SLOW_INTERVAL_NS;
+    }
+    /* An earlier version counts its repeats of a heartbeat, which this one ignores. */
+    if (last->format < WATCH_FORMAT) {
+        return pace_get_longest_interval(core);
+    }
+    return last->stateless.is_relaxed ? get_relaxed_interval(core) : pace_get_brisk_interval(core);
 }
 
 time_ns pace_get_longest_interval(const struct core *core)
 {
-    return core->pace.may_relax ? pace_get_relaxed_interval(core) : pace_get_brisk_interval(core);
+    return core->pace.may_relax ? get_relaxed_interval(core) : pace_get_brisk_interval(core);
 }
 
 uint32_t core_get_interval_ms(const struct core *core)
@@ -179,6 +228,10 @@ time_ns pace_get_suspect_timeout(const struct core *core, int node)
         base = get_timing_change(core)->lenient.suspect_ms * MS;
         suspect = MAX(suspect, base);
     }
+    if (core->hearing[node].last.stateless.is_slow) {
+        suspect =
+            MAX(suspect, SLOW_TIMEOUT_NS); /* The node may not know yet that the settings have changed. */
+    }
     if (core->hearing[node].last.rests) {
         /*
          * A standby without VIPs sends heartbeats less often. Its timeout is scaled, so that it may lose as
@@ -258,11 +311,24 @@ static bool are_long_leases_harmless(const struct core *core)
     return has_vips;
 }
 
+static bool do_all_vips_fail_over_early(const struct core *core)
+{
+    FOR_VIPS(slot, vip, core->table) {
+        if (vip->settings.enabled && !bit_get(core->link.early, (unsigned)slot)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void pace_update_relaxing(struct core *core, time_ns now)
 {
     bool may_relax = timing_allows_relaxed_heartbeats(core->table) && are_long_leases_harmless(core);
+    bool may_slow_down =
+        may_relax && timing_allows_slow_lease(core->table) && do_all_vips_fail_over_early(core);
 
-    if (may_relax != core->pace.may_relax) {
+    if (may_relax != core->pace.may_relax || may_slow_down != core->pace.may_slow_down) {
+        core->pace.may_slow_down = may_slow_down;
         core->pace.may_relax = may_relax;
         core->pace.relax_changed_at = now;
         pace_postpone_relaxing(core, now);

@@ -184,6 +184,9 @@ static bool may_wait(const struct core *core, int node, const struct heartbeat *
     if (core->answer.n_released > 0 || core->answer.partial_node != 0) {
         return false; /* A waiting ack shortens the lease, which lengthens the outage if that node's daemon dies. */
     }
+    if (pace_get_interval_of_node(core, node) < interval) {
+        return false; /* That node would take the wait for a loss. */
+    }
     return pace_get_granted_timeout(core, node) >= 4 * interval && heartbeat->lease_ms * MS + 11 * interval / 4 >= lease;
 }
 
@@ -215,6 +218,7 @@ void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat 
     answer->gen = heartbeat->gen;
     answer->seq = heartbeat->seq;
     answer->silence_ms = delay_get_silence_ms(core, node, now);
+    answer->is_watching = in_set(core->watch.replying, node);
     answer->resigned_number = pair_get_reported_resignation(core, now);
     struct supported *last = &core->voter.supported[node];
     time_ns before = last->run == heartbeat->run ? last->before : core->voter.promised[node];
@@ -232,7 +236,7 @@ void voter_answer_heartbeat(struct core *core, int node, const struct heartbeat 
     bool is_sent_early = may_send_heartbeat_early(core, node, now);
     if (fits_into_heartbeat(core, node, heartbeat) && (is_sent_early || may_wait(core, node, heartbeat, lease))) {
         core->due.ack |= is_sent_early;
-        core->voter.owed[node] = (struct ack){.run = heartbeat->run, .seq = heartbeat->seq, .lease_us = answer->lease_us};
+        core->voter.owed[node] = (struct ack){.run = heartbeat->run, .seq = heartbeat->seq, .lease_us = answer->lease_us, .is_watching = answer->is_watching};
         core->voter.owed_since[node] = now;
         return;
     }

@@ -348,7 +348,7 @@ static uint32_t request_timeout_ms(bool has_successor)
 
 static void test_an_owner_with_a_successor_requests_a_lease_that_bridges_a_stall(void **state)
 {
-    assert_int_equal(request_timeout_ms(true), TIMING_PATIENT_TIMEOUT_MS);
+    assert_int_equal(request_timeout_ms(true), TIMING_SLOW_TIMEOUT_MS);
     assert_true(request_timeout_ms(false) < TIMING_PATIENT_TIMEOUT_MS);
 }
 
@@ -411,143 +411,208 @@ static void test_an_owner_keeps_its_address_when_its_lease_ends_with_any_timing(
     }
 }
 
-/* ---------------------------------------------------------------- Relaxed heartbeats */
+/* ---------------------------------------------------------------- The watch and the slow lease */
 
 #define SETTLE_MS 3000
 #define COUNTED_MS 600
 
-struct traffic
+/* What the two other nodes say. */
+struct peers
 {
-    unsigned n_heartbeats[NODES_MAX];
-    unsigned n_repeats[NODES_MAX];
+    bool is_watching;
+    uint64_t unfit_nodes;
 };
 
-static void count_heartbeats(const struct bed *bed, uint64_t previous_seq, struct traffic *traffic)
+static void hear_slow_node(struct bed *bed, int node, bool is_unfit, uint64_t lost_owners)
 {
-    FOR_FIRST(action, bed->actions->list, bed->actions->n) {
-        if (action->type == ACT_HEARTBEAT) {
-            unsigned *counts =
-                action->heartbeat.seq == previous_seq ? traffic->n_repeats : traffic->n_heartbeats;
+    struct heartbeat beat = make_heartbeat(bed, node);
 
-            counts[table_node_by_id(bed->table, action->to)]++;
-        }
-    }
+    beat.timeout_ms = beat.lease_ms = TIMING_SLOW_TIMEOUT_MS;
+    beat.stateless.is_relaxed = beat.stateless.is_slow = true;
+    beat.stateless.unfit = (struct slot_set){.n_bytes = 1, .bytes = {is_unfit ? UINT8_MAX : 0}};
+    beat.stateless.lost_owners = lost_owners;
+    bed_hear(bed, &beat);
 }
 
-/* Runs this node beside two sound ones. Those in `unfit_nodes` say that they cannot serve any VIP. */
-static struct traffic run_beside_two_nodes(struct bed *bed, int duration_ms, uint64_t unfit_nodes)
+/* Runs this node beside two sound ones, and returns the number of its heartbeats. */
+static uint64_t run_beside_two_nodes(struct bed *bed, int duration_ms, struct peers peers)
 {
-    struct traffic traffic = {0};
+    uint64_t first_seq = bed->core->beat.seq;
 
     for (int ms = 0; ms < duration_ms; ms++) {
         uint64_t seq = bed->core->beat.seq;
 
         bed->now += MS;
         bed_step(bed, (struct event){.type = EV_TIMER});
-        count_heartbeats(bed, seq, &traffic);
         for (int node = OWNER; node <= THIRD && bed->core->beat.seq != seq; node++) {
-            struct heartbeat beat = make_heartbeat(bed, node);
             struct answer answer = bed_answer_of(bed, node);
 
-            beat.timeout_ms = TIMING_PATIENT_TIMEOUT_MS;
-            beat.stateless.is_relaxed = true;
-            beat.stateless.unfit =
-                (struct slot_set){.n_bytes = 1, .bytes = {in_set(unfit_nodes, node) ? UINT8_MAX : 0}};
-            answer.lease_us = TIMING_PATIENT_TIMEOUT_MS * 1000;
+            answer.lease_us = bed->core->beat.told.timeout_ms * 1000;
+            answer.is_watching = peers.is_watching && node == THIRD;
             bed_answer(bed, &answer);
-            bed_hear(bed, &beat);
+            hear_slow_node(bed, node, in_set(peers.unfit_nodes, node), 0);
         }
     }
-    return traffic;
+    return bed->core->beat.seq - first_seq;
 }
 
-static struct traffic count_settled_traffic(struct bed *bed, uint64_t unfit_nodes)
-{
-    (void)run_beside_two_nodes(bed, SETTLE_MS, unfit_nodes);
-    return run_beside_two_nodes(bed, COUNTED_MS, unfit_nodes);
-}
-
-static struct bed *open_cluster_as_owner(void)
+static struct bed *settle_cluster(void (*prepare)(struct bed *bed), struct peers peers)
 {
     struct bed *bed = open_cluster(3);
 
-    bed_move(bed, VIP, 0);
-    prefer_third_node(bed);
-    bed->table->vips[OTHER_VIP].settings.enabled = false;
+    prepare(bed);
     announce_change(bed);
+    (void)run_beside_two_nodes(bed, SETTLE_MS, peers);
     return bed;
 }
 
-static void test_only_the_first_successor_hears_an_idle_owner_at_the_brisk_interval(void **state)
+static void own_vip(struct bed *bed)
 {
-    struct bed *bed = open_cluster_as_owner();
-
-    struct traffic traffic = count_settled_traffic(bed, 0);
-    assert_int_equal(traffic.n_heartbeats[OWNER], 10);
-    assert_int_equal(traffic.n_heartbeats[THIRD], 10);
-    assert_int_equal(traffic.n_repeats[OWNER], 0);
-    assert_int_equal(traffic.n_repeats[THIRD], 20);
-
-    traffic = count_settled_traffic(bed, UINT64_C(1) << THIRD);
-    assert_int_equal(traffic.n_repeats[OWNER], 20);
-    assert_int_equal(traffic.n_repeats[THIRD], 0);
-    bed_close(bed);
+    bed_move(bed, VIP, 0);
 }
 
-static void test_a_node_without_vips_repeats_nothing(void **state)
+static void limit_ceiling(struct bed *bed)
 {
-    struct bed *bed = open_cluster(3);
-
-    announce_change(bed);
-    struct traffic traffic = count_settled_traffic(bed, 0);
-    assert_int_equal(traffic.n_heartbeats[OWNER], 10);
-    assert_int_equal(traffic.n_repeats[OWNER] + traffic.n_repeats[THIRD], 0);
-    bed_close(bed);
+    bed->table->settings.range.slowest_ms = 100;
 }
 
-static void test_a_vip_that_waits_for_the_lease_keeps_heartbeats_brisk(void **state)
+static void keep_previous_format(struct bed *bed)
 {
-    struct bed *bed = open_cluster_as_owner();
-
-    keep_no_connections(bed);
-    announce_change(bed);
-    struct traffic traffic = count_settled_traffic(bed, 0);
-    assert_true(traffic.n_heartbeats[THIRD] >= 30);
-    assert_int_equal(traffic.n_repeats[THIRD], 0);
-    bed_close(bed);
+    bed->table->format = WATCH_FORMAT - 1;
 }
 
-static void test_a_successor_counts_the_silence_from_the_last_repeat(void **state)
+static void test_heartbeats_are_as_rare_as_the_vips_allow(void **state)
 {
-    struct bed *bed = open_cluster(2);
-    unsigned n_beacons;
+    static const struct
+    {
+        const char *name;
+        void (*prepare)(struct bed *bed);
+        bool is_watched;
+        uint64_t interval_ms;
+    } CASES[] = {
+        {"This node owns no VIP.", change_nothing, false, 200},
+        {"This node is a watched owner.", own_vip, true, 200},
+        {"This node is an owner that no echo reaches.", own_vip, false, 20},
+        {"The cluster has an exclusive VIP.", make_other_vip_exclusive, false, 60},
+        {"A stateless VIP waits for the lease.", keep_no_connections, false, 20},
+        {"timing.slowest allows no slow lease.", limit_ceiling, false, 60},
+        {"Some node has the previous version.", keep_previous_format, false, 60},
+    };
 
-    receive_heartbeats(bed);
-    const struct heartbeat beat = make_heartbeat(bed, OWNER);
-    for (int i = 0; i < 3; i++) {
-        bed_hear(bed, &beat);
-        assert_int_equal(observe_silence(bed, NOBODY_ANSWERS, 30, &n_beacons), NEVER_TAKEN);
-        assert_int_equal(n_beacons, 0);
+    FOR_ALL(row, CASES) {
+        const struct peers peers = {.is_watching = row->is_watched};
+        struct bed *bed = settle_cluster(row->prepare, peers);
+        uint64_t n_heartbeats = run_beside_two_nodes(bed, COUNTED_MS, peers);
+
+        bed_close(bed);
+        if (n_heartbeats != COUNTED_MS / row->interval_ms) {
+            fail_msg("%s It has sent %ju heartbeats.", row->name, (uintmax_t)n_heartbeats);
+        }
     }
-    assert_in_range(observe_silence(bed, NOBODY_ANSWERS, OBSERVATION_MS, &n_beacons), 1, EARLY_MS - 30);
-    bed_close(bed);
 }
 
-static void test_an_owner_that_hears_repeats_suspects_no_second_holder(void **state)
+static void prefer_third_node_for_all(struct bed *bed)
 {
-    struct bed *bed = open_cluster(2);
+    prefer_third_node(bed);
+    bed->table->vips[OTHER_VIP].settings.enabled = false;
+}
 
-    bed_move(bed, OTHER_VIP, 0);
-    receive_heartbeats(bed);
+static void test_one_first_successor_watches_an_owner(void **state)
+{
+    static const struct
+    {
+        const char *name;
+        void (*prepare)(struct bed *bed);
+        uint64_t unfit_nodes;
+        bool watches;
+    } CASES[] = {
+        {"This node is the first of two successors.", prefer_this_node, 0, true},
+        {"The third node is the only first successor.", prefer_third_node_for_all, 0, false},
+        {"That node cannot serve.", prefer_third_node_for_all, 1u << THIRD, true},
+        {"This node has no eBPF fence.", lose_ebpf, 0, false},
+        {"Some node has the previous version.", keep_previous_format, 0, false},
+    };
+
+    FOR_ALL(row, CASES) {
+        struct bed *bed = settle_cluster(row->prepare, (struct peers){.unfit_nodes = row->unfit_nodes});
+        uint64_t owners = bed->core->watch.owners;
+
+        bed_close(bed);
+        if (owners != (row->watches ? 1u << OWNER : 0)) {
+            fail_msg("%s", row->name);
+        }
+    }
+}
+
+static void report_replying(struct bed *bed, uint64_t replying)
+{
+    bed_step(bed, (struct event){.type = EV_WATCH, .replying = replying});
+}
+
+static void lose_owner(struct bed *bed)
+{
+    report_replying(bed, 1u << OWNER);
+    report_replying(bed, 0);
+    (void)observe_silence(bed, NOBODY_ANSWERS, 2, &(unsigned){0});
+    assert_int_equal(bed->core->beat.told.stateless.lost_owners, 1u << OWNER);
+}
+
+static void hear_of_lost_owner(struct bed *bed)
+{
+    hear_slow_node(bed, THIRD, false, 1u << OWNER);
+}
+
+static void hear_of_lost_owner_too_late(struct bed *bed)
+{
+    hear_of_lost_owner(bed);
+    hear_slow_node(bed, OWNER, false, 0);
+    hear_of_lost_owner(bed);
+}
+
+static void keep_getting_replies(struct bed *bed)
+{
+    report_replying(bed, 1u << OWNER);
+}
+
+static void test_a_failover_from_a_slow_owner_follows_the_watch(void **state)
+{
+    static const struct
+    {
+        const char *name;
+        void (*happen)(struct bed *bed);
+        int first_ms;
+    } CASES[] = {
+        {"This node's watch falls silent.", lose_owner, 0},
+        {"Another node's watch falls silent.", hear_of_lost_owner, 0},
+        {"A heartbeat has overtaken that report.", hear_of_lost_owner_too_late, 2 * TIMING_SLOW_INTERVAL_MS},
+        {"No echo has ever passed.", change_nothing, 2 * TIMING_SLOW_INTERVAL_MS},
+        {"The owner's fence goes on replying.", keep_getting_replies, TIMING_SLOW_TIMEOUT_MS},
+    };
+
+    FOR_ALL(row, CASES) {
+        struct bed *bed = settle_cluster(prefer_this_node, (struct peers){0});
+        unsigned n_beacons;
+
+        hear_slow_node(bed, OWNER, false, 0);
+        row->happen(bed);
+        int taken_ms = observe_silence(bed, NOBODY_ANSWERS, 2000, &n_beacons);
+        bed_close(bed);
+        if (taken_ms < row->first_ms || taken_ms > row->first_ms + (row->first_ms == 0 ? 15 : EARLY_MS)) {
+            fail_msg("%s The VIP was taken after %d ms.", row->name, taken_ms);
+        }
+    }
+}
+
+static void test_an_owner_suspects_a_second_holder_after_one_missed_slow_heartbeat(void **state)
+{
+    struct bed *bed = settle_cluster(own_vip, (struct peers){.is_watching = true});
     time_ns suspected_at = core_get_second_holder_time(bed->core);
-    const struct heartbeat beat = make_heartbeat(bed, OWNER);
-    for (int i = 0; i < 4; i++) {
-        bed_hear(bed, &beat);
-        bed->now += bed->table->timing.interval_ms * MS;
-    }
-    assert_int_equal(core_get_second_holder_time(bed->core), suspected_at);
 
-    bed->now += 25 * MS;
+    hear_slow_node(bed, OWNER, false, 0);
+    bed->now += (TIMING_SLOW_INTERVAL_MS + 20) * MS;
+    bed_step(bed, (struct event){.type = EV_TIMER});
+    assert_int_equal(core_get_second_holder_time(bed->core), suspected_at);
+    bed->now += 40 * MS;
     bed_step(bed, (struct event){.type = EV_TIMER});
     assert_int_equal(core_get_second_holder_time(bed->core), bed->now);
     bed_close(bed);
@@ -564,11 +629,10 @@ int main(void)
         cmocka_unit_test(test_an_unheard_owner_is_asked_once_a_second_and_reported_until_it_falls_silent),
         cmocka_unit_test(test_a_request_during_which_this_node_stalls_is_no_evidence),
         cmocka_unit_test(test_an_owner_keeps_its_address_when_its_lease_ends_with_any_timing),
-        cmocka_unit_test(test_only_the_first_successor_hears_an_idle_owner_at_the_brisk_interval),
-        cmocka_unit_test(test_a_node_without_vips_repeats_nothing),
-        cmocka_unit_test(test_a_vip_that_waits_for_the_lease_keeps_heartbeats_brisk),
-        cmocka_unit_test(test_a_successor_counts_the_silence_from_the_last_repeat),
-        cmocka_unit_test(test_an_owner_that_hears_repeats_suspects_no_second_holder),
+        cmocka_unit_test(test_heartbeats_are_as_rare_as_the_vips_allow),
+        cmocka_unit_test(test_one_first_successor_watches_an_owner),
+        cmocka_unit_test(test_a_failover_from_a_slow_owner_follows_the_watch),
+        cmocka_unit_test(test_an_owner_suspects_a_second_holder_after_one_missed_slow_heartbeat),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -121,7 +121,7 @@ static void the_largest_heartbeat_fits(void **state)
     beat.has_unreported_errors = beat.kept.is_incomplete = beat.is_returning = beat.awaits_members = true;
     beat.has_changes = beat.has_unleased_address = true;
     beat.stateless.is_complete = beat.stateless.is_unrecorded = beat.stateless.is_drained = true;
-    beat.stateless.is_relaxed = true;
+    beat.stateless.is_relaxed = beat.stateless.is_slow = beat.ack.is_watching = true;
     beat.revised_ms = INT64_MAX;
     beat.lacks.n = beat.unit_starts.pending.n = beat.unit_starts.failing.n = LACKS_MAX;
     beat.n_reaches = REACHES_MAX;

@@ -25,6 +25,7 @@
  *
  * Before all that, the fence drops what other hosts send to the closed ports of a VIP (ports.bpf.h).
  * It also counts what clients get, and holds back the first refusals of a server that has stopped listening (watched.bpf.h).
+ * While the lease runs, it reflects the echoes by which a successor watches this host (echo.bpf.h).
  *
  * Loads on Linux 5.8 and later (bpf_ktime_get_boot_ns). Headers are read with bpf_skb_load_bytes(), so it does not
  * matter where in the skb the bytes are. No helper is used that asks for a GPL licence. */
@@ -575,6 +576,7 @@ static __always_inline bool is_tag(__be16 proto)
     return proto == bpf_htons(ETH_P_8021Q) || proto == bpf_htons(ETH_P_8021AD);
 }
 
+#include "io/fence/ebpf/echo.bpf.h"
 #include "io/fence/ebpf/ports.bpf.h"
 #include "io/fence/ebpf/watched.bpf.h"
 
@@ -589,6 +591,10 @@ static __always_inline bool is_referral(const struct __sk_buff *skb)
 static __always_inline int ethernet(struct __sk_buff *skb, enum direction direction)
 {
     __u32 offset = sizeof(struct ethhdr);
+    int echo_action = direction == IN ? echo_filter_incoming(skb, offset) : TC_ACT_UNSPEC;
+    if (echo_action != TC_ACT_UNSPEC) {
+        return echo_action;
+    }
     if (ports_filter_packet(skb, offset, direction)) {
         return TC_ACT_SHOT;
     }
@@ -640,6 +646,10 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
 /* Devices without a link-layer header (tun, WireGuard, IP tunnels): the packet begins with its IP version. */
 static __always_inline int bare(struct __sk_buff *skb, enum direction direction)
 {
+    int echo_action = direction == IN ? echo_filter_incoming(skb, 0) : TC_ACT_UNSPEC;
+    if (echo_action != TC_ACT_UNSPEC) {
+        return echo_action;
+    }
     if (ports_filter_packet(skb, 0, direction)) {
         return TC_ACT_SHOT;
     }

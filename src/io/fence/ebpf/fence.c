@@ -232,6 +232,10 @@ static int lock_and_load(struct fence *fence)
     if (err) {
         return err;
     }
+    err = map_time(fence->skeleton->maps.echoes, &fence->echoes);
+    if (err) {
+        return err;
+    }
     err = note_programs(fence);
     if (err) {
         return err;
@@ -275,6 +279,9 @@ int fence_close(struct fence *fence, bool remove)
         if (program->stand_in_source != nullptr) {
             fd_close(&program->stand_in_fd);
         }
+    }
+    if (fence->echoes) {
+        (void)munmap(fence->echoes, lease_size());
     }
     fence_bpf__destroy(fence->skeleton);
     port_rules_clear(&fence->port_rules);

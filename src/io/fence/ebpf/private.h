@@ -11,7 +11,7 @@ struct fence_bpf;
 struct fence
 {
     struct fence_bpf *skeleton;
-    uint64_t *lease, *lifetime; /* the kernel's memory */
+    uint64_t *lease, *lifetime, *echoes; /* the kernel's memory */
     int lock_fd;
     int vips_fd, expiring_fd, kernel_has_fd, vip_links_fd, interfaces_fd, kept_fd, withheld_fd, ports_fd, watched_fd, learnt_ports_fd, new_ports_fd, alerts_fd;
     struct port_rules port_rules; /* what the map `ports` has */

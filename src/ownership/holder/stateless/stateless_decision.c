@@ -6,12 +6,12 @@
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/second_holders.h"
 #include "ownership/holder/stateless/stateless_attendance.h"
-#include "ownership/holder/stateless/link_repeats.h"
 #include "ownership/holder/stateless/stateless_reports.h"
 #include "ownership/holder/stateless/stateless_requests.h"
 #include "ownership/holder/stateless/stateless_scan.h"
 #include "ownership/holder/stateless/stateless_scope.h"
 #include "ownership/holder/stateless/stateless_sightings.h"
+#include "ownership/holder/stateless/stateless_watch.h"
 #include "table/timing.h"
 
 #define SCAN_INTERVAL_NS (50 * MS)
@@ -41,7 +41,7 @@ void link_decision_table_changed(struct core *core)
     }
     core->link.has_news = true;
     if (core->link.n_governed > 0) {
-        link_repeats_record_change(core, core->last_now);
+        link_watch_record_change(core, core->last_now);
     }
 }
 
@@ -156,8 +156,9 @@ void link_decision_step(struct core *core, time_ns now, struct actions *actions)
         }
     }
     if (core->link.n_active > 0) {
-        link_repeats_record_change(core, now);
+        link_watch_record_change(core, now);
     }
+    link_watch_step(core, now, actions);
     link_requests_step(core, now, actions);
     renew_deadline(core, now, actions);
     second_holders_step(core, now, actions);
@@ -322,7 +323,9 @@ uint32_t core_get_early_failover_ms(const struct core *core, int node)
     if (!in_set(core->link.covered_owners, node)) {
         return 0;
     }
-    return (uint32_t)((link_reports_get_patience(core, false) + link_requests_get_round(core)) / MS);
+    return (
+        uint32_t)((link_reports_get_patience(pace_get_brisk_interval(core)) + link_requests_get_round(core)) /
+                  MS);
 }
 
 uint32_t link_decision_count_addresses(const struct core *core)

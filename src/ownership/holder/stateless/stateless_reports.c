@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "ownership/holder/holder_private.h"
-#include "ownership/holder/stateless/link_repeats.h"
 #include "ownership/holder/stateless/stateless_scope.h"
+#include "ownership/holder/stateless/stateless_watch.h"
 #include "table/vip/track.h"
 #include "table/vip/vip_texts.h"
 
@@ -125,7 +125,7 @@ static void survey_own_fitness(struct core *core, time_ns now)
     if (memcmp(unfit, core->link_reports.unfit[core->slot], size) != 0) {
         memcpy(core->link_reports.unfit[core->slot], unfit, size);
         core->link_reports.fitness_changed_at = now;
-        link_repeats_record_change(core, now);
+        link_watch_record_change(core, now);
         core->link.has_news = true;
     }
     core->link_reports.is_unrecorded = !does_table_have_own_state(core);
@@ -135,16 +135,9 @@ static void survey_own_fitness(struct core *core, time_ns now)
     core->link_reports.survey_at = now + (time_ns)core->link.n_governed * SURVEY_NS_PER_VIP;
 }
 
-time_ns link_reports_get_patience(const struct core *core, bool is_relaxed)
+time_ns link_reports_get_patience(time_ns interval)
 {
-    time_ns interval = is_relaxed ? pace_get_relaxed_interval(core) : pace_get_brisk_interval(core);
-
     return MISSED_HEARTBEATS * interval + HEARTBEAT_JITTER_NS;
-}
-
-time_ns link_reports_get_heard_at(const struct core *core, int node)
-{
-    return MAX(core->hearing[node].heard, core->link_reports.repeated_at[node]);
 }
 
 static void update_heard_nodes(struct core *core, time_ns now, struct actions *actions)
@@ -155,11 +148,11 @@ static void update_heard_nodes(struct core *core, time_ns now, struct actions *a
         const struct hearing *hearing = &core->hearing[node];
         /* After a pause of this node, the heartbeats of a node that was heard may be waiting. */
         time_ns since = in_set(core->link_reports.heard, node) ? hearing->since : 0;
-        time_ns heard_at = link_reports_get_heard_at(core, node);
         time_ns overdue_at =
-            MAX(heard_at, since) + link_reports_get_patience(core, hearing->last.stateless.is_relaxed);
+            MAX(hearing->heard, since) + link_reports_get_patience(pace_get_interval_of_node(core, node));
 
-        if (node == core->slot || !hearing->last.stateless.is_complete || now >= overdue_at) {
+        if (node == core->slot || !hearing->last.stateless.is_complete || now >= overdue_at ||
+            link_watch_has_lost_node(core, node)) {
             continue;
         }
         heard |= UINT64_C(1) << node;
@@ -168,7 +161,7 @@ static void update_heard_nodes(struct core *core, time_ns now, struct actions *a
         }
     }
     if (((heard ^ core->link_reports.heard) & core->table->voters) != 0) {
-        link_repeats_record_change(core, now);
+        link_watch_record_change(core, now);
     }
     core->link.has_news |= heard != core->link_reports.heard;
     core->link_reports.heard = heard;
@@ -217,12 +210,13 @@ void link_reports_fill_heartbeat(const struct core *core, struct heartbeat *beat
         beat->stand_in_vips = core->link.stand_in_vips;
         beat->stand_in = core->link.stand_in;
     }
-    if (core->link.n_governed == 0 || !core->caught_up || core->agent.awaits_fence) {
-        return;
+    if (core->link.n_governed > 0 && core->caught_up && !core->agent.awaits_fence) {
+        link_reports_fill(core, (unsigned)(beat->seq % core->link.n_pages), now, &beat->stateless);
+        beat->stateless.lost_owners = core->watch.lost;
+        beat->stateless.answering_owners = core->link_requests.answering;
     }
-    link_reports_fill(core, (unsigned)(beat->seq % core->link.n_pages), now, &beat->stateless);
     beat->stateless.is_relaxed = pace_is_relaxed(core);
-    beat->stateless.answering_owners = core->link_requests.answering;
+    beat->stateless.is_slow = pace_is_slow(core);
 }
 
 /* ---------------------------------------------------------------- The other nodes' reports */
@@ -240,15 +234,8 @@ void link_reports_record_heartbeat(struct core *core, int node, const struct hea
             core->link_reports.held[node][word] = held;
             core->link_reports.unfit[node][word] = unfit;
             core->link.has_news = true;
-            link_repeats_record_change(core, core->last_now);
+            link_watch_record_change(core, core->last_now);
         }
-    }
-}
-
-void link_reports_record_repeat(struct core *core, int node, const struct heartbeat *beat, time_ns now)
-{
-    if (beat->seq == core->hearing[node].last.seq) {
-        core->link_reports.repeated_at[node] = now;
     }
 }
 

@@ -18,17 +18,11 @@ void link_reports_fill_heartbeat(const struct core *core, struct heartbeat *beat
 /* Stores the report in another node's heartbeat. */
 void link_reports_record_heartbeat(struct core *core, int node, const struct heartbeat *beat);
 
-/* Records a heartbeat of the node's current run that is not newer than its last one. */
-void link_reports_record_repeat(struct core *core, int node, const struct heartbeat *beat, time_ns now);
-
 /* Returns whether a set in the report's page has the VIP, which must be on that page. */
 bool link_reports_has_slot(const struct slot_set *set, unsigned vip);
 
-/* Returns the time after which a node's heartbeats are overdue. `is_relaxed` is as in its last report. */
-time_ns link_reports_get_patience(const struct core *core, bool is_relaxed);
-
-/* Returns when the last heartbeat of `node` has arrived, or a repeat of it. */
-time_ns link_reports_get_heard_at(const struct core *core, int node);
+/* Returns the time after which heartbeats with that interval are overdue. */
+time_ns link_reports_get_patience(time_ns interval);
 
 /* Returns whether the heartbeats of `node` arrive, and have a report. `node` may be SLOT_NONE. */
 bool link_reports_is_heard(const struct core *core, int node);

@@ -6,6 +6,7 @@
 
 #include "ownership/holder/holder_private.h"
 #include "ownership/holder/stateless/stateless_reports.h"
+#include "ownership/holder/stateless/stateless_watch.h"
 #include "ownership/holder/successor.h"
 
 #define ROUTINE_BID_SPACING_NS (900 * MS)
@@ -246,7 +247,8 @@ time_ns link_requests_get_silence(struct core *core, unsigned vip)
     if (watch->asked_at == 0 && bid_at >= watch->since) {
         watch->asked_at = bid_at;
     }
-    if (watch->asked_at == 0 || silent_at == 0) {
+    if (watch->asked_at == 0 || silent_at == 0 ||
+        link_watch_vouches_for_node(core, watch->holder, core->last_now)) {
         return NEVER;
     }
     return MAX(watch->asked_at + link_requests_get_round(core), silent_at);

@@ -117,6 +117,7 @@ static void find_early_vips(struct core *core)
     uint64_t successors = find_early_successors(core);
     uint64_t waiting_owners = 0;
 
+    core->link.early_successors = successors;
     /* A cluster that has chosen to tolerate longer pauses waits for the lease. */
     if (timing_get_shortest_timeout_ms(table) >= table->timing.suspect_ms) {
         return;
