@@ -5,6 +5,7 @@ import textwrap
 import drain
 import idle
 import interfaces
+import overload
 import plot
 import storm
 import tables
@@ -304,7 +305,8 @@ def services_table(rows):
     return columns, [[r["what"], *[r["values"].get(method) for method in methods]] for r in main_rows]
 
 
-TABLES = {"idle": idle.make_table, "outage": outage_table, "growth": growth_table, "split-brain": split_brain_table,
+TABLES = {"idle": idle.make_table, "overload": overload.make_table,
+          "outage": outage_table, "growth": growth_table, "split-brain": split_brain_table,
           "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table, "drain": drain.make_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
           "ipvs": services_table, "troubles": troubles_table, "pair": pair_table, "connections": connections_table, "kept": kept_table,

@@ -13,6 +13,7 @@ ADVERT_DEFAULT_S = 1  # keepalived.conf(5)
 CONFIG = """\
 global_defs {{
     router_id {name}
+    {scheduling}
 }}
 """
 
@@ -34,12 +35,13 @@ vrrp_instance {name} {{
 class Keepalived:
     """One node's. `process` is its parent; its own process group has both."""
 
-    def __init__(self, node, vip, priority, advert_s, vip6=None):
+    def __init__(self, node, vip, priority, advert_s, vip6=None, is_realtime=False):
         self.node, self.name, self.vips = node, node.name, [vip]
         advert = "" if advert_s is None else f"advert_int {advert_s:g}"
         version = "" if advert_s is None else "version 3"  # its default, 2, has whole seconds
         self.config = node.folder / "keepalived.conf"
-        text = CONFIG.format(name=node.name) + INSTANCE.format(name="vip", priority=priority, advert=advert, version=version, vip=vip)
+        text = CONFIG.format(name=node.name, scheduling="vrrp_rt_priority 50" if is_realtime else "")
+        text += INSTANCE.format(name="vip", priority=priority, advert=advert, version=version, vip=vip)
         if vip6:
             self.vips.append(vip6)
             text += INSTANCE.format(name="vip6", priority=priority, advert=advert, version="version 3", vip=vip6)
