@@ -5,7 +5,9 @@
   changelog: A former primary stays barred until its program says so
 - pattern: 'exit 3 instead of 0 .*would lose its role check'
   changelog: If a script removes a VIP's last role check, add `--force`
-- pattern: 'exit 3 instead of 0 .*(would close ports|would get the address|would no longer answer)'
+- pattern: 'exit 3 instead of 0 .*(would close ports|would get the address|would no longer answer|would no longer be announced)'
   changelog: If a script closes a port that clients use
 - pattern: ['history\[\d+\]\.vips was \d+, is \[', '<outage>\.vips was number and is array']
   changelog: An outage's `vips` is an array of names
+- pattern: 'exit 5 instead of 0 .*was undone'
+  changelog: If a script gives a service with clients new backends before they run
