@@ -293,18 +293,16 @@ static __always_inline bool strip_priority_tag(struct __sk_buff *skb)
 static __always_inline int handle_incoming_frame(struct __sk_buff *skb)
 {
     __u32 zero = 0;
-    __u32 changes = FENCE_LEASE_CHANGES;
     struct work *work = bpf_map_lookup_elem(&memory, &zero);
     if (!work || (skb->pkt_type != PACKET_HOST && skb->tc_index != LOCAL_ORIGIN_MARK) ||
         (skb->vlan_present && !strip_priority_tag(skb)) || !read_ip_header(skb, work)) {
         return TC_ACT_UNSPEC;
     }
     struct balance_settings *setting = bpf_map_lookup_elem(&settings, &zero);
-    volatile __u64 *vips_changes = bpf_map_lookup_elem(&lease, &changes);
-    if (!setting || !vips_changes) {
+    if (!setting) {
         return TC_ACT_UNSPEC;
     }
-    work->vips_changes = *vips_changes; /* The change counter must be read before the set of VIPs. */
+    work->vips_changes = lease[FENCE_LEASE_CHANGES]; /* It must be read before the set of VIPs. */
     work->vip.family = work->packet.family;
     work->vip.addr[0] = work->packet.target[0];
     work->vip.addr[1] = work->packet.target[1];

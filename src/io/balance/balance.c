@@ -172,7 +172,7 @@ static int load_programs_once(struct balance *balance, const struct fence *fence
     if (err) {
         return err;
     }
-    err = bpf_map__reuse_fd(balance->skeleton->maps.lease, lease_fd);
+    err = bpf_map__reuse_fd(balance->skeleton->maps.data_lease, lease_fd);
     if (err) {
         return err;
     }

@@ -593,12 +593,7 @@ static __always_inline bool is_vip_on_this_host(struct work *work)
  */
 static __always_inline bool is_lease_running(struct work *work)
 {
-    __u32 zero = 0;
-    volatile __u64 *end = bpf_map_lookup_elem(&lease, &zero);
-    if (!end) {
-        return false;
-    }
-    __u64 until = *end;
+    __u64 until = lease[FENCE_LEASE_END];
     __u64 now = bpf_ktime_get_boot_ns();
     work->now_ns = now;
     work->now_s = (__u32)(now / 1000000000);

@@ -16,13 +16,8 @@ struct
  * so a daemon that resumes revokes it by renewing its deadline. */
 static __always_inline bool is_abandoned(const struct fence_key *vip)
 {
-    const __u32 key = FENCE_LEASE_DAEMON_END;
-    volatile __u64 *end = bpf_map_lookup_elem(&lease, &key);
+    __u64 end_ns = lease[FENCE_LEASE_DAEMON_END];
 
-    if (!end) {
-        return false;
-    }
-    __u64 end_ns = *end;
     if (bpf_ktime_get_boot_ns() < end_ns) {
         return false;
     }

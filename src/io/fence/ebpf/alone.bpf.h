@@ -6,14 +6,8 @@
 
 static __always_inline void end_alone_deadline_for(const __u8 *here)
 {
-    const __u32 key = FENCE_LEASE_ALONE_END;
-
-    if (!here || !(*here & FENCE_HERE_ALONE)) {
-        return;
-    }
-    volatile __u64 *end = bpf_map_lookup_elem(&lease, &key);
-    if (end) {
-        *end = 0;
+    if (here && (*here & FENCE_HERE_ALONE)) {
+        lease[FENCE_LEASE_ALONE_END] = 0;
     }
 }
 

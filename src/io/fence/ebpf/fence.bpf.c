@@ -185,16 +185,9 @@ static __always_inline int drop(__u32 reason)
     return TC_ACT_SHOT;
 }
 
-/* The lease is read before the clock, never after it: a late clock can only end the lease earlier. */
 static __always_inline bool leased(void)
 {
-    __u32 zero = 0;
-    volatile __u64 *end = bpf_map_lookup_elem(&lease, &zero);
-    if (!end) {
-        return false;
-    }
-    __u64 until = *end;
-    return bpf_ktime_get_boot_ns() < until;
+    return is_before_deadline(FENCE_LEASE_END);
 }
 
 static __always_inline bool may_have_address(const struct fence_key *vip)
@@ -483,13 +476,6 @@ static __always_inline bool is_forwarding_on(const struct __sk_buff *skb, struct
     return work->key.family == 4 ? ipv4 : ipv6;
 }
 
-static __always_inline bool has_balancer(void)
-{
-    const __u32 key = FENCE_LEASE_HAS_BALANCER;
-    volatile __u64 *value = bpf_map_lookup_elem(&lease, &key);
-    return value && *value;
-}
-
 /* The interface of a virtual MAC address outlives the VIP's address if the daemon hangs or dies. */
 static __always_inline bool is_for_abandoned_vmac(const struct work *work)
 {
@@ -530,7 +516,7 @@ static __always_inline int divert_misdirected_frame(struct __sk_buff *skb, struc
         return drop(FENCE_DROP_IP_IN);
     }
     bool forwards = is_forwarding_on(skb, work);
-    if (work->leased && has_balancer()) {
+    if (work->leased && lease[FENCE_LEASE_HAS_BALANCER]) {
         relay_defer_frame(skb, &work->relay, forwards);
         return TC_ACT_UNSPEC;
     }
@@ -605,7 +591,7 @@ static __always_inline int ethernet(struct __sk_buff *skb, enum direction direct
     if (direction == OUT && is_referral(skb)) {
         return has_lease ? TC_ACT_UNSPEC : drop(FENCE_DROP_ARP_OUT);
     }
-    if (kept_is_in_use()) {
+    if (lease[FENCE_LEASE_N_KEPT] != 0) {
         int action = direction == IN ? kept_filter_incoming(skb, has_lease) : kept_filter_outgoing(skb, has_lease);
         if (action != KEPT_NOT_HANDLED) {
             return action;

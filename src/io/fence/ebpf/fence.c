@@ -224,10 +224,7 @@ static int lock_and_load(struct fence *fence)
     if (!fence->skeleton) {
         return explain_load(-errno);
     }
-    err = map_time(fence->skeleton->maps.lease, &fence->lease);
-    if (err) {
-        return err;
-    }
+    fence->lease = (uint64_t *)fence->skeleton->data_lease->lease;
     err = map_time(fence->skeleton->maps.lifetime, &fence->lifetime);
     if (err) {
         return err;
@@ -267,9 +264,6 @@ int fence_close(struct fence *fence, bool remove)
     int r = 0;
     if (remove) {
         r = hook_detach_everywhere(PROGRAM_FENCE);
-    }
-    if (fence->lease) {
-        (void)munmap(fence->lease, lease_size());
     }
     if (fence->lifetime) {
         (void)munmap(fence->lifetime, lease_size());
@@ -353,7 +347,7 @@ void fence_seal(struct fence *fence)
 void fence_share(const struct fence *fence, int *ret_vips_fd, int *ret_lease_fd)
 {
     *ret_vips_fd = fence->vips_fd;
-    *ret_lease_fd = bpf_map__fd(fence->skeleton->maps.lease);
+    *ret_lease_fd = bpf_map__fd(fence->skeleton->maps.data_lease);
 }
 
 uint64_t fence_lease(const struct fence *fence)

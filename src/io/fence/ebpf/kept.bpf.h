@@ -81,14 +81,6 @@ struct kept_work
     __u8 padding[3];
 };
 
-static __always_inline bool kept_is_in_use(void)
-{
-    const __u32 key = FENCE_LEASE_N_KEPT;
-    volatile __u64 *n_entries = bpf_map_lookup_elem(&lease, &key);
-
-    return n_entries && *n_entries != 0;
-}
-
 static __always_inline bool kept_read_ipv4(struct __sk_buff *skb, struct kept_work *work, __u32 offset)
 {
     if (bpf_skb_load_bytes(skb, offset, &work->ip4, sizeof(work->ip4)) != 0) {

@@ -12,24 +12,14 @@ struct
 } vips SEC(".maps");
 
 /* The lease, indexed by enum fence_lease. FENCE_LEASE_END is CLOCK_BOOTTIME in nanoseconds, and
- * FENCE_LEASE_CHANGES changes whenever the set of VIPs does. The daemon writes the values through mmap(). */
-struct
-{
-    __uint(type, BPF_MAP_TYPE_ARRAY);
-    __uint(map_flags, BPF_F_MMAPABLE);
-    __uint(max_entries, FENCE_LEASE_N);
-    __type(key, __u32);
-    __type(value, __u64);
-} lease SEC(".maps");
+ * FENCE_LEASE_CHANGES changes whenever the set of VIPs does. The daemon writes the values through mmap().
+ * The section becomes a map of its own, which the programs read without a lookup. */
+volatile __u64 lease[FENCE_LEASE_N] SEC(".data.lease");
 
-/* The deadline is read before the clock. */
-static __always_inline bool is_before_deadline(__u32 key)
+/* The deadline is read before the clock, never after it: a late clock can only end it earlier. */
+static __always_inline bool is_before_deadline(enum fence_lease key)
 {
-    volatile __u64 *end = bpf_map_lookup_elem(&lease, &key);
-    if (!end) {
-        return false;
-    }
-    __u64 until = *end;
+    __u64 until = lease[key];
     return bpf_ktime_get_boot_ns() < until;
 }
 

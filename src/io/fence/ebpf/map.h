@@ -28,7 +28,7 @@ enum fence_here
     FENCE_HERE_ALONE = 8,   /* With this flag, it also passes until FENCE_LEASE_ALONE_END. */
 };
 
-/* What the daemon stores without a system call: keys of the map `lease`. */
+/* What the daemon stores without a system call: indexes of the array `lease`. */
 enum fence_lease
 {
     FENCE_LEASE_END = 0,

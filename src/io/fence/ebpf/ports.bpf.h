@@ -64,14 +64,6 @@ enum ports_progress
     PORTS_DROP,
 };
 
-static __always_inline bool ports_are_in_use(void)
-{
-    const __u32 key = FENCE_LEASE_HAS_PORT_RULES;
-    volatile __u64 *has_rules = bpf_map_lookup_elem(&lease, &key);
-
-    return has_rules && *has_rules != 0;
-}
-
 static __always_inline enum ports_progress ports_read_ipv4(struct __sk_buff *skb, struct ports_work *work,
                                                            enum direction direction)
 {
@@ -290,7 +282,7 @@ static __always_inline void ports_record_datagram(struct __sk_buff *skb, __u32 o
 /* Returns whether the packet must be dropped, because it is for a closed port. */
 static __always_inline bool ports_filter_packet(struct __sk_buff *skb, __u32 offset, enum direction direction)
 {
-    if (!ports_are_in_use()) {
+    if (!lease[FENCE_LEASE_HAS_PORT_RULES]) {
         return false;
     }
     if (direction == IN) {

@@ -62,11 +62,8 @@ static __always_inline __u64 relay_read_destination(struct __sk_buff *skb, struc
  * packet writes, because all processors read the lease beside it. */
 static __always_inline void relay_report_drop(const struct relay *relay)
 {
-    const __u32 key = FENCE_LEASE_DROPPED;
-    volatile __u64 *digest = bpf_map_lookup_elem(&lease, &key);
-
-    if (digest && *digest == 0) {
-        *digest = FENCE_DIGEST(relay->destination.words);
+    if (lease[FENCE_LEASE_DROPPED] == 0) {
+        lease[FENCE_LEASE_DROPPED] = FENCE_DIGEST(relay->destination.words);
     }
 }
 

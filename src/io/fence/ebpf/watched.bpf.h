@@ -97,14 +97,6 @@ struct watched_work
     __u64 is_link_local; /* The packet may be neighbour discovery. */
 };
 
-static __always_inline bool watched_is_in_use(void)
-{
-    const __u32 key = FENCE_LEASE_N_WATCHED;
-    volatile __u64 *n_entries = bpf_map_lookup_elem(&lease, &key);
-
-    return n_entries && *n_entries != 0;
-}
-
 static __always_inline void watched_set_ports(struct watched_work *work, __u32 protocol,
                                               enum direction direction)
 {
@@ -246,11 +238,8 @@ static __always_inline enum port_sign watched_read_ipv6(struct __sk_buff *skb, s
 /* All processors read the lease beside this value, so only a change writes it. */
 static __always_inline void watched_report_news(void)
 {
-    const __u32 key = FENCE_LEASE_PORT_NEWS;
-    volatile __u64 *has_news = bpf_map_lookup_elem(&lease, &key);
-
-    if (has_news && !*has_news) {
-        *has_news = true;
+    if (!lease[FENCE_LEASE_PORT_NEWS]) {
+        lease[FENCE_LEASE_PORT_NEWS] = true;
     }
 }
 
@@ -428,10 +417,9 @@ static __always_inline bool watched_is_plain_segment(struct __sk_buff *skb)
 /* Returns whether a frame must be dropped, because it is a refusal that is held back. */
 static __always_inline bool watched_filter_frame(struct __sk_buff *skb, enum direction direction)
 {
-    const __u32 key = direction == IN ? FENCE_LEASE_AWAITS_INPUT : FENCE_LEASE_AWAITS_OUTPUT;
-    volatile __u64 *is_awaited = bpf_map_lookup_elem(&lease, &key);
+    volatile __u64 *is_awaited = &lease[direction == IN ? FENCE_LEASE_AWAITS_INPUT : FENCE_LEASE_AWAITS_OUTPUT];
 
-    if (!is_awaited || !watched_is_in_use()) {
+    if (lease[FENCE_LEASE_N_WATCHED] == 0) {
         return false;
     }
     if (!*is_awaited && (skb->gso_size != 0 || watched_is_plain_segment(skb))) {
