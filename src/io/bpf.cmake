@@ -52,7 +52,7 @@ endfunction()
 # Makes the targets PREFIXfence_skeleton and PREFIXbalance_skeleton with that compiler.
 function(bpf_skeletons prefix clang)
   file(GLOB fence RELATIVE ${PROJECT_SOURCE_DIR}/src CONFIGURE_DEPENDS src/io/fence/ebpf/*.bpf.h src/io/fence/ebpf/*map.h)
-  bpf_skeleton(${prefix}fence ${clang} fence/ebpf fence ${fence})
+  bpf_skeleton(${prefix}fence ${clang} fence/ebpf fence ${fence} placement/slot_hash.h)
   file(GLOB balance RELATIVE ${PROJECT_SOURCE_DIR}/src CONFIGURE_DEPENDS src/io/balance/*.bpf.h)
   bpf_skeleton(${prefix}balance ${clang} balance balance io/balance/map.h io/balance/flow_open.h ${balance} ${fence} placement/slot_hash.h)
 endfunction()

@@ -492,7 +492,7 @@ static int print_costs(void)
         struct frame_spec spec;
         bool leased;
     } rows[] = {
-        {"lease running, any frame", SPEC(FRAME_IP4, HOST4, "10.0.0.51"), true},
+        {"lease running, IPv4 of others", SPEC(FRAME_IP4, HOST4, "10.0.0.51"), true},
         {"lease ended, IPv4 of others", SPEC(FRAME_IP4, HOST4, "10.0.0.51"), false},
         {"lease ended, IPv4 of others, VLAN tag", SPEC(FRAME_IP4, HOST4, "10.0.0.51", .n_tags = 1), false},
         {"lease ended, IPv6 of others", SPEC(FRAME_IP6, HOST6, "2001:db8::51"), false},

@@ -27,7 +27,9 @@
  * It also counts what clients get, and holds back the first refusals of a server that has stopped listening (watched.bpf.h).
  * While the lease runs, it reflects the echoes by which a successor watches this host (echo.bpf.h).
  *
- * Loads on Linux 5.8 and later (bpf_ktime_get_boot_ns). Headers are read with bpf_skb_load_bytes(), so it does not
+ * Most TCP and UDP frames need none of this, and pass early (shortcut.bpf.h). Whoever gives such frames a new rule must give them a hint, too.
+ *
+ * Loads on Linux 5.8 and later (bpf_ktime_get_boot_ns). The full path reads headers with bpf_skb_load_bytes(), so it does not
  * matter where in the skb the bytes are. No helper is used that asks for a GPL licence. */
 
 #include <stdbool.h>
@@ -46,6 +48,7 @@
 
 #include "base/announcement_mark.h"
 #include "io/fence/ebpf/map.h"
+#include "io/fence/ebpf/hints_map.h"
 #include "io/fence/ebpf/kept_map.h"
 #include "io/fence/ebpf/ports_map.h"
 #include "io/fence/ebpf/watched_map.h"
@@ -565,6 +568,7 @@ static __always_inline bool is_tag(__be16 proto)
 #include "io/fence/ebpf/echo.bpf.h"
 #include "io/fence/ebpf/ports.bpf.h"
 #include "io/fence/ebpf/watched.bpf.h"
+#include "io/fence/ebpf/shortcut.bpf.h"
 
 static __always_inline bool is_referral(const struct __sk_buff *skb)
 {
@@ -663,17 +667,52 @@ static __always_inline int bare(struct __sk_buff *skb, enum direction direction)
     }
 }
 
-/* A run recognises what an earlier run left by these names (FENCE_PROGRAM_PREFIX in fence.c): do not change them. */
+/* The full path is not inlined, so that it shares no stack memory with the shortcut. */
+static __noinline int filter_incoming_frame(struct __sk_buff *skb)
+{
+    return ethernet(skb, IN);
+}
+
+static __noinline int filter_outgoing_frame(struct __sk_buff *skb)
+{
+    return ethernet(skb, OUT);
+}
+
+static __always_inline int filter_frame(struct __sk_buff *skb, enum direction direction)
+{
+    if (shortcut_pass_frame(skb, direction)) {
+        return TC_ACT_UNSPEC;
+    }
+    if (direction == IN) {
+        return filter_incoming_frame(skb);
+    }
+    return filter_outgoing_frame(skb);
+}
+
+/* A run recognises what an earlier run left by these names (PROGRAM_KINDS in programs.c): do not change them. */
 SEC("tc")
 int vipd_in(struct __sk_buff *skb)
 {
-    return ethernet(skb, IN);
+    return filter_frame(skb, IN);
 }
 
 SEC("tc")
 int vipd_out(struct __sk_buff *skb)
 {
-    return ethernet(skb, OUT);
+    return filter_frame(skb, OUT);
+}
+
+/* These replace the two above where the verifier forbids the shortcut's direct access to a frame. */
+SEC("tc")
+int vipd_in_full(struct __sk_buff *skb)
+{
+    return filter_incoming_frame(skb);
+}
+
+SEC("tc")
+int vipd_out_full(struct __sk_buff *skb)
+{
+    return filter_outgoing_frame(skb);
 }
 
 SEC("tc")
@@ -684,31 +723,6 @@ int vipd_in_bare(struct __sk_buff *skb)
 
 SEC("tc")
 int vipd_out_bare(struct __sk_buff *skb)
-{
-    return bare(skb, OUT);
-}
-
-/* The tcx hook has its own copies, so that one of the programs above can stand in for them there (place.c). */
-SEC("tc")
-int vipd_first_in(struct __sk_buff *skb)
-{
-    return ethernet(skb, IN);
-}
-
-SEC("tc")
-int vipd_first_out(struct __sk_buff *skb)
-{
-    return ethernet(skb, OUT);
-}
-
-SEC("tc")
-int vipd_first_in_b(struct __sk_buff *skb)
-{
-    return bare(skb, IN);
-}
-
-SEC("tc")
-int vipd_first_out_b(struct __sk_buff *skb)
 {
     return bare(skb, OUT);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "io/fence/ebpf/echo_map.h"
 #include "io/fence/ebpf/kept_map.h"
 #include "io/fence/ebpf/private.h"
 
@@ -85,16 +86,12 @@ int fence_lock(int *ret_fd)
     return 0;
 }
 
-static size_t lease_size(void)
+/* Makes an array of `n` words accessible without system calls. */
+static int map_words(const struct bpf_map *map, size_t n, uint64_t **ret)
 {
-    return (size_t)sysconf(_SC_PAGESIZE);
-}
-
-static int map_time(const struct bpf_map *map, uint64_t **ret)
-{
-    void *memory = mmap(NULL, lease_size(), PROT_READ | PROT_WRITE, MAP_SHARED, bpf_map__fd(map), 0);
+    void *memory = mmap(NULL, n * sizeof(uint64_t), PROT_READ | PROT_WRITE, MAP_SHARED, bpf_map__fd(map), 0);
     if (memory == MAP_FAILED) {
-        return fence_set_error_if_failed(-errno, "cannot map the packet fence's lease");
+        return fence_set_error_if_failed(-errno, "cannot map the packet fence's array %s", bpf_map__name(map));
     }
     *ret = memory;
     return 0;
@@ -105,8 +102,10 @@ static int map_time(const struct bpf_map *map, uint64_t **ret)
 static int note_programs(struct fence *fence)
 {
     const struct fence_bpf *skeleton = fence->skeleton;
-    const struct bpf_program *const programs[PROGRAMS_N] = {skeleton->progs.vipd_in, skeleton->progs.vipd_out, skeleton->progs.vipd_in_bare,
-                                                               skeleton->progs.vipd_out_bare};
+    const bool has_shortcut = bpf_program__autoload(skeleton->progs.vipd_in);
+    const struct bpf_program *const programs[PROGRAMS_N] = {has_shortcut ? skeleton->progs.vipd_in : skeleton->progs.vipd_in_full,
+                                                            has_shortcut ? skeleton->progs.vipd_out : skeleton->progs.vipd_out_full,
+                                                            skeleton->progs.vipd_in_bare, skeleton->progs.vipd_out_bare};
     fence->vips_fd = bpf_map__fd(skeleton->maps.vips);
     fence->expiring_fd = bpf_map__fd(skeleton->maps.expiring);
     fence->vip_links_fd = bpf_map__fd(skeleton->maps.vip_links);
@@ -147,6 +146,22 @@ static void shrink_tries_if_charged(const struct fence_bpf *skeleton)
     (void)bpf_map__set_max_entries(skeleton->maps.withheld, FENCE_WITHHELD_CHARGED_MAX);
 }
 
+/* Returns whether this process may load a program that compares two pointers into a packet. Without CAP_PERFMON, that needs Linux 6.6 or a backport. */
+static bool may_read_packets_directly(void)
+{
+    static const struct bpf_insn COMPARISON[] = {
+        {.code = BPF_LDX | BPF_MEM | BPF_W, .dst_reg = BPF_REG_2, .src_reg = BPF_REG_1, .off = offsetof(struct __sk_buff, data)},
+        {.code = BPF_LDX | BPF_MEM | BPF_W, .dst_reg = BPF_REG_3, .src_reg = BPF_REG_1, .off = offsetof(struct __sk_buff, data_end)},
+        {.code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = BPF_REG_0},
+        {.code = BPF_JMP | BPF_JGT | BPF_X, .dst_reg = BPF_REG_2, .src_reg = BPF_REG_3, .off = 1},
+        {.code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = BPF_REG_0, .imm = 1},
+        {.code = BPF_JMP | BPF_EXIT},
+    };
+    AUTO_CLOSE int fd = bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, nullptr, "", COMPARISON, countof(COMPARISON), nullptr);
+
+    return fd >= 0;
+}
+
 /* NULL: errno */
 static struct fence_bpf *load(void)
 {
@@ -154,10 +169,11 @@ static struct fence_bpf *load(void)
     if (!skeleton) {
         return NULL;
     }
-    (void)bpf_program__set_autoload(skeleton->progs.vipd_first_in, false);
-    (void)bpf_program__set_autoload(skeleton->progs.vipd_first_out, false);
-    (void)bpf_program__set_autoload(skeleton->progs.vipd_first_in_b, false);
-    (void)bpf_program__set_autoload(skeleton->progs.vipd_first_out_b, false);
+    const bool has_shortcut = may_read_packets_directly();
+    (void)bpf_program__set_autoload(skeleton->progs.vipd_in, has_shortcut);
+    (void)bpf_program__set_autoload(skeleton->progs.vipd_out, has_shortcut);
+    (void)bpf_program__set_autoload(skeleton->progs.vipd_in_full, !has_shortcut);
+    (void)bpf_program__set_autoload(skeleton->progs.vipd_out_full, !has_shortcut);
     skeleton->rodata->has_redirect_neigh = libbpf_probe_bpf_helper(BPF_PROG_TYPE_SCHED_CLS, BPF_FUNC_redirect_neigh, NULL) != 0;
     shrink_tries_if_charged(skeleton);
     int r = fence_bpf__load(skeleton);
@@ -225,11 +241,19 @@ static int lock_and_load(struct fence *fence)
         return explain_load(-errno);
     }
     fence->lease = (uint64_t *)fence->skeleton->data_lease->lease;
-    err = map_time(fence->skeleton->maps.lifetime, &fence->lifetime);
+    err = map_words(fence->skeleton->maps.hints, FENCE_HINT_WORDS, &fence->hint_words);
     if (err) {
         return err;
     }
-    err = map_time(fence->skeleton->maps.echoes, &fence->echoes);
+    fence->hints = hints_new(fence->hint_words);
+    if (!fence->hints) {
+        return fence_set_error(-ENOMEM, "cannot open the packet fence: out of memory");
+    }
+    err = map_words(fence->skeleton->maps.lifetime, 1, &fence->lifetime);
+    if (err) {
+        return err;
+    }
+    err = map_words(fence->skeleton->maps.echoes, FENCE_ECHO_KEYS_N, &fence->echoes);
     if (err) {
         return err;
     }
@@ -266,8 +290,12 @@ int fence_close(struct fence *fence, bool remove)
         r = hook_detach_everywhere(PROGRAM_FENCE);
     }
     if (fence->lifetime) {
-        (void)munmap(fence->lifetime, lease_size());
+        (void)munmap(fence->lifetime, sizeof(uint64_t));
     }
+    if (fence->hint_words) {
+        (void)munmap(fence->hint_words, FENCE_HINT_WORDS * sizeof(uint64_t));
+    }
+    hints_free(fence->hints);
     for (unsigned i = 0; i < PROGRAMS_N; i++) {
         struct program *program = &fence->programs[i / FENCE_SIDES_N][i % FENCE_SIDES_N];
         if (program->stand_in_source != nullptr) {
@@ -275,7 +303,7 @@ int fence_close(struct fence *fence, bool remove)
         }
     }
     if (fence->echoes) {
-        (void)munmap(fence->echoes, lease_size());
+        (void)munmap(fence->echoes, FENCE_ECHO_KEYS_N * sizeof(uint64_t));
     }
     fence_bpf__destroy(fence->skeleton);
     port_rules_clear(&fence->port_rules);

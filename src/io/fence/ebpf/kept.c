@@ -36,24 +36,41 @@ static bool lookup_entry(const struct fence *fence, const struct fence_kept_key 
     return bpf_map_lookup_elem(fence->kept_fd, key, ret) == 0 && (ret->kind == FENCE_KEPT_VIP) == is_vip;
 }
 
+static struct fence_key get_vip_key(const struct fence_kept_key *key)
+{
+    uint32_t head[2];
+
+    memcpy(head, &key->head, sizeof head);
+    return (struct fence_key){.family = head[1], .addr = {key->vip[0], key->vip[1]}};
+}
+
 static int set_entry(struct fence *fence, const struct fence_kept_key *key, const struct fence_kept *entry)
 {
+    const struct fence_key vip = get_vip_key(key);
     struct fence_kept previous;
-    bool exists = lookup_entry(fence, key, entry->kind == FENCE_KEPT_VIP, &previous);
 
-    int err = bpf_map_update_elem(fence->kept_fd, key, entry, BPF_ANY);
+    if (lookup_entry(fence, key, entry->kind == FENCE_KEPT_VIP, &previous)) {
+        return bpf_map_update_elem(fence->kept_fd, key, entry, BPF_ANY);
+    }
+    int err = hints_retain(fence->hints, &vip, FENCE_HINT_KEPT);
     if (err < 0) {
         return err;
     }
-    if (!exists) {
-        (void)__atomic_add_fetch(&fence->lease[FENCE_LEASE_N_KEPT], 1, __ATOMIC_RELEASE);
+    err = bpf_map_update_elem(fence->kept_fd, key, entry, BPF_ANY);
+    if (err < 0) {
+        hints_release(fence->hints, &vip, FENCE_HINT_KEPT);
+        return err;
     }
+    (void)__atomic_add_fetch(&fence->lease[FENCE_LEASE_N_KEPT], 1, __ATOMIC_RELEASE);
     return 0;
 }
 
 static void delete_entry(struct fence *fence, const struct fence_kept_key *key)
 {
+    const struct fence_key vip = get_vip_key(key);
+
     if (bpf_map_delete_elem(fence->kept_fd, key) == 0) {
+        hints_release(fence->hints, &vip, FENCE_HINT_KEPT);
         (void)__atomic_sub_fetch(&fence->lease[FENCE_LEASE_N_KEPT], 1, __ATOMIC_RELEASE);
     }
 }

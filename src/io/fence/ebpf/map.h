@@ -41,6 +41,7 @@ enum fence_lease
     FENCE_LEASE_N_WATCHED, /* the number of entries in the map `watched` (watched_map.h) */
     FENCE_LEASE_DAEMON_END, /* CLOCK_BOOTTIME in ns: from then on, the daemon counts as gone */
     FENCE_LEASE_ALONE_END, /* CLOCK_BOOTTIME in ns: the deadline of the stateless VIPs without a successor (alone.bpf.h) */
+    FENCE_LEASE_WATCH_CHANGES, /* The daemon increments this after it has changed `vip_links`, or the VIPs in `watched`. */
     FENCE_LEASE_PORT_NEWS, /* The programs set this to 1 when a port of a watched VIP has a client, and the daemon resets it. */
     FENCE_LEASE_AWAITS_INPUT, /* The daemon sets this to 1, and the programs reset it when a packet for a watched VIP arrives. */
     FENCE_LEASE_AWAITS_OUTPUT, /* The same for a packet that a watched VIP sends. */

@@ -25,22 +25,40 @@ static struct fence_ports_key make_key(const struct port_rule *rule)
     return key;
 }
 
+static int add_rule(const struct fence *fence, const struct port_rule *rule)
+{
+    const bool closes = rule->protocol == PORT_RULE_CLOSES_VIP;
+    const uint64_t verdict = closes ? FENCE_PORTS_CLOSED : FENCE_PORTS_OPEN;
+    const struct fence_ports_key key = make_key(rule);
+    const struct fence_key vip = fence_key_from_addr(&rule->vip);
+
+    if (closes && hints_add(fence->hints, &vip, 1, FENCE_HINT_PORTS) < 0) {
+        return -ENOMEM;
+    }
+    return bpf_map_update_elem(fence->ports_fd, &key, &verdict, BPF_ANY);
+}
+
+static int delete_rule(const struct fence *fence, const struct port_rule *rule)
+{
+    const struct fence_ports_key key = make_key(rule);
+    const struct fence_key vip = fence_key_from_addr(&rule->vip);
+
+    int err = bpf_map_delete_elem(fence->ports_fd, &key);
+    if (err == 0 && rule->protocol == PORT_RULE_CLOSES_VIP) {
+        hints_remove(fence->hints, &vip, 1, FENCE_HINT_PORTS);
+    }
+    return err;
+}
+
 static int write_rules(void *ud, const struct port_rules *rules, bool adds, bool closing_rules)
 {
-    const struct fence *fence = ud;
-    const uint64_t verdict = closing_rules ? FENCE_PORTS_CLOSED : FENCE_PORTS_OPEN;
+    int (*const write_rule)(const struct fence *, const struct port_rule *) = adds ? add_rule : delete_rule;
 
-    for (size_t i = 0; i < rules->n; i++) {
-        if ((rules->items[i].protocol == PORT_RULE_CLOSES_VIP) != closing_rules) {
+    FOR_FIRST(rule, rules->items, rules->n) {
+        if ((rule->protocol == PORT_RULE_CLOSES_VIP) != closing_rules) {
             continue;
         }
-        const struct fence_ports_key key = make_key(&rules->items[i]);
-        int err;
-        if (adds) {
-            err = bpf_map_update_elem(fence->ports_fd, &key, &verdict, BPF_ANY);
-        } else {
-            err = bpf_map_delete_elem(fence->ports_fd, &key);
-        }
+        int err = write_rule(ud, rule);
         if (err < 0) {
             return err;
         }

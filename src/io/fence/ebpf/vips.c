@@ -90,12 +90,20 @@ static int vips_replace(struct fence *fence, int fd, struct replacement *work, c
     uint32_t n_surplus = keys_minus(work->surplus, n_actual, work->wanted, n_wanted);
     uint32_t n_missing = keys_minus(work->wanted, n_wanted, work->actual, n_actual);
     /* Deleting first makes room; what leaves is no VIP any more, and what comes is on no interface yet. */
-    for (uint32_t i = 0; i < n_surplus && fd == fence->vips_fd; i++) {
-        (void)bpf_map_delete_elem(fence->kernel_has_fd, &work->surplus[i]); /* should it be a VIP again, it is not known */
+    const bool is_vips = fd == fence->vips_fd;
+    for (uint32_t i = 0; i < n_surplus && is_vips; i++) {
+        if (bpf_map_delete_elem(fence->kernel_has_fd, &work->surplus[i]) == 0) { /* should it be a VIP again, it is not known */
+            hints_remove(fence->hints, &work->surplus[i], 1, FENCE_HINT_ABSENT);
+        }
         (void)bpf_map_delete_elem(fence->vip_links_fd, &work->surplus[i]);  /* The VIP may have no entry. */
     }
     if (n_surplus) {
         r = bpf_map_delete_batch(fd, work->surplus, &n_surplus, NULL);
+        fence_invalidate_ports(fence);
+    }
+    if (r == 0 && is_vips) {
+        hints_remove(fence->hints, work->surplus, n_surplus, FENCE_HINT_VIP);
+        r = hints_add(fence->hints, work->wanted, n_missing, FENCE_HINT_VIP);
     }
     if (r == 0 && n_missing) {
         memset(work->values, 0, n_missing * sizeof(work->values[0]));
@@ -159,7 +167,10 @@ int fence_vip_add(struct fence *fence, const struct addr *vip)
     if (r < 0) {
         return r;
     }
-    r = bpf_map_update_elem(fence->vips_fd, &key, &value, BPF_ANY);
+    r = hints_add(fence->hints, &key, 1, FENCE_HINT_VIP);
+    if (r == 0) {
+        r = bpf_map_update_elem(fence->vips_fd, &key, &value, BPF_ANY);
+    }
     tell_change(fence);
     if (r) {
         return vips_fail(r);
@@ -167,7 +178,8 @@ int fence_vip_add(struct fence *fence, const struct addr *vip)
     return 0;
 }
 
-static int set_values(int fd, const struct addr *vips, size_t n, uint8_t value)
+/* Sets the value of the VIPs in a map, and gives them that map's hint or takes it away. */
+static int set_values(struct fence *fence, int fd, const struct addr *vips, size_t n, uint8_t value, enum fence_hint hint, bool needs_hint)
 {
     AUTO_FREE struct fence_key *keys = calloc(n, sizeof(*keys) + 1); /* and their values behind them */
     if (!keys) {
@@ -182,23 +194,29 @@ static int set_values(int fd, const struct addr *vips, size_t n, uint8_t value)
         }
         values[i] = value;
     }
+    if (needs_hint && hints_add(fence->hints, keys, n, hint) < 0) {
+        return vips_fail(-ENOMEM);
+    }
     int err = bpf_map_update_batch(fd, keys, values, &count, NULL);
     if (err) {
         return vips_fail(err);
+    }
+    if (!needs_hint) {
+        hints_remove(fence->hints, keys, n, hint);
     }
     return 0;
 }
 
 int fence_vips_here(struct fence *fence, const struct addr *vips, size_t n, enum fence_here here)
 {
-    int r = set_values(fence->vips_fd, vips, n, (uint8_t)here);
+    int r = set_values(fence, fence->vips_fd, vips, n, (uint8_t)here, FENCE_HINT_VIP, true);
     tell_change(fence);
     return r;
 }
 
 int fence_vips_kernel(struct fence *fence, const struct addr *vips, size_t n, enum fence_kernel state)
 {
-    return set_values(fence->kernel_has_fd, vips, n, (uint8_t)state);
+    return set_values(fence, fence->kernel_has_fd, vips, n, (uint8_t)state, FENCE_HINT_ABSENT, state == FENCE_KERNEL_HAS_NOT);
 }
 
 int fence_set_vip_links(struct fence *fence, const struct addr *vips, const struct fence_vip_links *links, size_t n)
@@ -212,7 +230,9 @@ int fence_set_vip_links(struct fence *fence, const struct addr *vips, const stru
     for (size_t i = 0; i < n; i++) {
         keys[i] = fence_key_from_addr(&vips[i]);
     }
-    return vips_fail(bpf_map_update_batch(fence->vip_links_fd, keys, links, &count, NULL));
+    int err = bpf_map_update_batch(fence->vip_links_fd, keys, links, &count, NULL);
+    fence_invalidate_ports(fence);
+    return vips_fail(err);
 }
 
 int fence_set_link(struct fence *fence, uint32_t ifindex, const struct fence_link *link)
@@ -243,5 +263,6 @@ int fence_vip_del(struct fence *fence, const struct addr *vip)
     if (r && r != -ENOENT) {
         return vips_fail(r);
     }
+    hints_remove(fence->hints, &key, 1, FENCE_HINT_VIP);
     return 0;
 }

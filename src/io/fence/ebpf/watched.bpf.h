@@ -26,8 +26,8 @@ struct
     __uint(type, BPF_MAP_TYPE_HASH);
     __uint(map_flags, BPF_F_NO_PREALLOC);
     __uint(max_entries, FENCE_LEARNT_PORTS_MAX);
-    __type(key, struct fence_port_key);
-    __type(value, struct fence_port_counts);
+    __type(key, __u64);
+    __type(value, struct fence_port_entry);
 } learnt_ports SEC(".maps");
 
 /* The other ports of watched VIPs that have had traffic. A port scan can displace only these. */
@@ -35,14 +35,14 @@ struct
 {
     __uint(type, BPF_MAP_TYPE_LRU_HASH);
     __uint(max_entries, FENCE_NEW_PORTS_MAX);
-    __type(key, struct fence_port_key);
-    __type(value, struct fence_port_counts);
+    __type(key, __u64);
+    __type(value, struct fence_port_entry);
 } new_ports SEC(".maps");
 
 /* These are the first values of an entry. The SYN before a port's first answer has not been counted. */
-static const struct fence_port_counts AT_FIRST_ARRIVAL = {0};
-static const struct fence_port_counts AT_FIRST_HANDSHAKE = {.total_attempts = 1};
-static const struct fence_port_counts AT_FIRST_DEPARTURE = {.is_outgoing = 1};
+static const struct fence_port_entry AT_FIRST_ARRIVAL = {0};
+static const struct fence_port_entry AT_FIRST_HANDSHAKE = {.counts.total_attempts = 1};
+static const struct fence_port_entry AT_FIRST_DEPARTURE = {.counts.is_outgoing = 1};
 
 /* Each alert is the struct fence_key of a VIP. */
 struct
@@ -91,8 +91,10 @@ struct watched_work
     };
 
     struct fence_port_key key;
+    __u64 digest; /* of the key */
     __u64 client; /* a digest of its address */
     __u64 client_port;
+    __u64 changes; /* FENCE_LEASE_WATCH_CHANGES, read before the maps */
     __u64 hop_limit;
     __u64 is_link_local; /* The packet may be neighbour discovery. */
 };
@@ -243,33 +245,60 @@ static __always_inline void watched_report_news(void)
     }
 }
 
-/* Returns the port's entry, or NULL. A port without one gets the value `first`, unless that is NULL. */
-static __always_inline volatile struct fence_port_counts *
-watched_find_port(struct watched_work *work, const struct fence_port_counts *first)
+static __always_inline volatile struct fence_port_entry *watched_lookup_port(const __u64 *digest,
+                                                                             bool may_be_learnt)
 {
-    struct fence_port_counts *port = bpf_map_lookup_elem(&learnt_ports, &work->key);
+    struct fence_port_entry *port = NULL;
 
-    if (!port) {
-        port = bpf_map_lookup_elem(&new_ports, &work->key);
+    if (may_be_learnt) {
+        port = bpf_map_lookup_elem(&learnt_ports, digest);
     }
-    if (port || !first) {
+    if (port) {
         return port;
     }
-    bpf_map_update_elem(&new_ports, &work->key, first, BPF_NOEXIST);
-    return bpf_map_lookup_elem(&new_ports, &work->key);
+    return bpf_map_lookup_elem(&new_ports, digest);
+}
+
+/* Returns the port's entry, or NULL. A port without one gets the value `first`, unless that is NULL. */
+static __always_inline volatile struct fence_port_entry *
+watched_find_port(struct watched_work *work, const struct fence_port_entry *first)
+{
+    work->digest = fence_digest_port(&work->key.vip, work->key.protocol, work->key.number);
+    volatile struct fence_port_entry *port = watched_lookup_port(&work->digest, true);
+
+    if (port) {
+        return port;
+    }
+    /* Otherwise clang merges the two tests, and repeats the first one, which Linux 6.1 rejects. */
+    __asm__ volatile("" ::: "memory");
+    if (!first) {
+        return NULL;
+    }
+    bpf_map_update_elem(&new_ports, &work->digest, first, BPF_NOEXIST);
+    port = bpf_map_lookup_elem(&new_ports, &work->digest);
+    if (!port) {
+        return NULL;
+    }
+    port->key.port = work->key.port;
+    port->key.vip.addr[0] = work->key.vip.addr[0];
+    port->key.vip.addr[1] = work->key.vip.addr[1];
+    port->key.vip.family = work->key.vip.family;
+    return port;
 }
 
 /* Returns a digest of the client's address and port. */
-static __always_inline __u64 watched_get_flow(const struct watched_work *work)
+static __always_inline __u64 watched_get_flow(__u64 client, __u64 client_port)
 {
-    return slot_mix_bits(work->client) + work->client_port;
+    return client * 0x9e3779b97f4a7c15ull + client_port;
 }
 
 /* Prepares the port's entry for this frame. Returns false if the frame belongs to a probe. */
 static __always_inline bool watched_open_port(const struct watched_work *work,
-                                              volatile struct fence_port_counts *port, __u64 tenure)
+                                              volatile struct fence_port_entry *entry, __u64 tenure)
 {
-    if (port->probe_flow == watched_get_flow(work)) {
+    volatile struct fence_port_counts *port = &entry->counts;
+
+    if (port->probe_flow == watched_get_flow(work->client, work->client_port)) {
         return false;
     }
     if (port->tenure != tenure && port->tenure != 0) {
@@ -281,26 +310,27 @@ static __always_inline bool watched_open_port(const struct watched_work *work,
         port->total_refusals = 0;
     }
     port->tenure = tenure;
+    const struct fence_vip_links *links = bpf_map_lookup_elem(&vip_links, &work->key.vip);
+    entry->links[0] = work->changes << 32 | (links ? links->ifindexes[0] : 0);
+    entry->links[1] = work->changes << 32 | (links ? links->ifindexes[1] : 0);
     return true;
 }
 
 /* Adds the frame to a total, unless it also passes another interface, such as a bridge above this one. */
-static __always_inline void watched_add_to_total(const struct __sk_buff *skb, const struct watched_work *work,
+static __always_inline void watched_add_to_total(const struct __sk_buff *skb,
+                                                 const volatile struct fence_port_entry *entry,
                                                  volatile __u64 *total)
 {
-    const struct fence_vip_links *links = bpf_map_lookup_elem(&vip_links, &work->key.vip);
+    __u32 ifindex = skb->ifindex;
 
-    if (links && (links->ifindexes[0] == skb->ifindex || links->ifindexes[1] == skb->ifindex)) {
+    if ((__u32)entry->links[0] == ifindex || (__u32)entry->links[1] == ifindex) {
         __sync_fetch_and_add(total, 1);
     }
 }
 
 /* Returns whether the flow differs from the last two at that port, and remembers it. */
-static __always_inline bool watched_add_flow(const struct watched_work *work,
-                                             volatile struct fence_port_counts *port)
+static __always_inline bool watched_add_flow(volatile struct fence_port_counts *port, __u64 flow)
 {
-    __u64 flow = watched_get_flow(work);
-
     if (port->flows[0] == flow || port->flows[1] == flow) {
         return false;
     }
@@ -309,28 +339,15 @@ static __always_inline bool watched_add_flow(const struct watched_work *work,
     return true;
 }
 
-/* Any SYN would make an entry for each port of a scan, so only that of a probe does. */
-static __always_inline void watched_count_attempt(struct __sk_buff *skb, struct watched_work *work,
-                                                  __u64 tenure)
+static __always_inline void watched_add_attempt(const struct __sk_buff *skb,
+                                                volatile struct fence_port_entry *entry, __u64 flow,
+                                                bool is_udp)
 {
-    bool is_probe = FENCE_IS_PROBE_HOP_LIMIT(work->hop_limit);
-    bool is_udp = work->key.protocol == IPPROTO_UDP;
-    volatile struct fence_port_counts *port =
-        watched_find_port(work, is_probe || is_udp ? &AT_FIRST_ARRIVAL : NULL);
+    volatile struct fence_port_counts *port = &entry->counts;
 
-    if (!port) {
-        return;
-    }
-    if (is_probe) {
-        port->probe_flow = watched_get_flow(work);
-        return;
-    }
-    if (!watched_open_port(work, port, tenure)) {
-        return;
-    }
-    watched_add_to_total(skb, work, &port->total_attempts);
+    watched_add_to_total(skb, entry, &port->total_attempts);
     port->n_unanswered++;
-    if (is_udp && watched_add_flow(work, port)) {
+    if (is_udp && watched_add_flow(port, flow)) {
         port->n_clients++;
     }
     if (!port->is_outgoing || port->n_clients > 0) {
@@ -339,21 +356,17 @@ static __always_inline void watched_count_attempt(struct __sk_buff *skb, struct 
 }
 
 /* A datagram that begins a flow is remembered, so that the reply to it is not taken for a client's. */
-static __always_inline void watched_count_answer(struct __sk_buff *skb, struct watched_work *work,
-                                                 __u64 tenure)
+static __always_inline void watched_add_answer(const struct __sk_buff *skb,
+                                               volatile struct fence_port_entry *entry, __u64 flow,
+                                               bool is_udp)
 {
-    bool is_udp = work->key.protocol == IPPROTO_UDP;
-    volatile struct fence_port_counts *port =
-        watched_find_port(work, is_udp ? &AT_FIRST_DEPARTURE : &AT_FIRST_HANDSHAKE);
+    volatile struct fence_port_counts *port = &entry->counts;
 
-    if (!port || !watched_open_port(work, port, tenure)) {
-        return;
-    }
-    watched_add_to_total(skb, work, &port->total_answers);
+    watched_add_to_total(skb, entry, &port->total_answers);
     port->n_unanswered = 0;
     port->n_replies++;
     port->alert_ns = 0;
-    if (watched_add_flow(work, port) && !is_udp) {
+    if (watched_add_flow(port, flow) && !is_udp) {
         port->n_clients++;
     }
     if (port->n_clients > 0) {
@@ -361,16 +374,92 @@ static __always_inline void watched_count_answer(struct __sk_buff *skb, struct w
     }
 }
 
+/* Any SYN would make an entry for each port of a scan, so only that of a probe does. */
+static __always_inline void watched_count_attempt(struct __sk_buff *skb, struct watched_work *work,
+                                                  __u64 tenure)
+{
+    bool is_probe = FENCE_IS_PROBE_HOP_LIMIT(work->hop_limit);
+    bool is_udp = work->key.protocol == IPPROTO_UDP;
+    volatile struct fence_port_entry *entry =
+        watched_find_port(work, is_probe || is_udp ? &AT_FIRST_ARRIVAL : NULL);
+
+    if (!entry) {
+        return;
+    }
+    if (is_probe) {
+        entry->counts.probe_flow = watched_get_flow(work->client, work->client_port);
+        return;
+    }
+    if (watched_open_port(work, entry, tenure)) {
+        watched_add_attempt(skb, entry, watched_get_flow(work->client, work->client_port), is_udp);
+    }
+}
+
+static __always_inline void watched_count_answer(struct __sk_buff *skb, struct watched_work *work,
+                                                 __u64 tenure)
+{
+    bool is_udp = work->key.protocol == IPPROTO_UDP;
+    volatile struct fence_port_entry *entry =
+        watched_find_port(work, is_udp ? &AT_FIRST_DEPARTURE : &AT_FIRST_HANDSHAKE);
+
+    if (entry && watched_open_port(work, entry, tenure)) {
+        watched_add_answer(skb, entry, watched_get_flow(work->client, work->client_port), is_udp);
+    }
+}
+
+/* What the shortcut has read of an attempt or an answer. */
+struct watched_packet
+{
+    struct fence_key vip;
+    __u64 client;        /* a digest of its address */
+    const __be16 *ports; /* the source and the destination */
+    __u8 protocol;
+    __u8 hop_limit;
+};
+
+/* Counts a packet with the port's entry alone, if the full path has prepared that since the daemon's last
+ * change. `hints` are those of the VIP. Returns whether it has counted the packet. */
+static __always_inline bool watched_count_at_known_port(const struct __sk_buff *skb,
+                                                        const struct watched_packet *packet, __u32 hints,
+                                                        enum direction direction)
+{
+    if (direction == IN && FENCE_IS_PROBE_HOP_LIMIT(packet->hop_limit)) {
+        return false;
+    }
+    bool is_udp = packet->protocol == IPPROTO_UDP;
+    __u64 digest = fence_digest_port(&packet->vip, packet->protocol, packet->ports[direction == IN ? 1 : 0]);
+    __u64 flow = watched_get_flow(packet->client, packet->ports[direction == IN ? 0 : 1]);
+    volatile struct fence_port_entry *entry =
+        watched_lookup_port(&digest, !is_udp || hints & FENCE_HINT_LEARNT_BIT);
+    if (!entry) {
+        return false;
+    }
+    __u64 changes = lease[FENCE_LEASE_WATCH_CHANGES] << 32;
+    if (((entry->links[0] ^ changes) | (entry->links[1] ^ changes)) >> 32 != 0) {
+        return false;
+    }
+    if (entry->counts.probe_flow == flow) {
+        return false;
+    }
+    if (direction == IN) {
+        watched_add_attempt(skb, entry, flow, is_udp);
+    } else {
+        watched_add_answer(skb, entry, flow, is_udp);
+    }
+    return true;
+}
+
 /* Alerts the daemon if that is due. Returns whether the refusal falls into the hold of an alert. */
 static __always_inline bool watched_handle_refusal(struct __sk_buff *skb, struct watched_work *work,
                                                    volatile struct fence_watched *vip)
 {
-    volatile struct fence_port_counts *port = watched_find_port(work, NULL);
+    volatile struct fence_port_entry *entry = watched_find_port(work, NULL);
 
-    if (!port || !watched_open_port(work, port, vip->tenure)) {
+    if (!entry || !watched_open_port(work, entry, vip->tenure)) {
         return false;
     }
-    watched_add_to_total(skb, work, &port->total_refusals);
+    volatile struct fence_port_counts *port = &entry->counts;
+    watched_add_to_total(skb, entry, &port->total_refusals);
     if (!vip->has_alerts || port->n_replies == 0 || (port->is_outgoing && port->n_clients == 0)) {
         return false;
     }
@@ -417,7 +506,8 @@ static __always_inline bool watched_is_plain_segment(struct __sk_buff *skb)
 /* Returns whether a frame must be dropped, because it is a refusal that is held back. */
 static __always_inline bool watched_filter_frame(struct __sk_buff *skb, enum direction direction)
 {
-    volatile __u64 *is_awaited = &lease[direction == IN ? FENCE_LEASE_AWAITS_INPUT : FENCE_LEASE_AWAITS_OUTPUT];
+    volatile __u64 *is_awaited =
+        &lease[direction == IN ? FENCE_LEASE_AWAITS_INPUT : FENCE_LEASE_AWAITS_OUTPUT];
 
     if (lease[FENCE_LEASE_N_WATCHED] == 0) {
         return false;
@@ -425,7 +515,7 @@ static __always_inline bool watched_filter_frame(struct __sk_buff *skb, enum dir
     if (!*is_awaited && (skb->gso_size != 0 || watched_is_plain_segment(skb))) {
         return false;
     }
-    struct watched_work work = {0};
+    struct watched_work work = {.changes = lease[FENCE_LEASE_WATCH_CHANGES]};
     enum port_sign sign = SIGN_NONE;
     if (skb->protocol == bpf_htons(ETH_P_IP)) {
         sign = watched_read_ipv4(skb, &work, direction);

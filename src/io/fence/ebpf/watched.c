@@ -24,10 +24,16 @@ int fence_watch_vip(struct fence *fence, const struct addr *vip, uint64_t tenure
     const struct fence_key key = fence_key_from_addr(vip);
     const struct fence_watched entry = {.tenure = tenure, .has_alerts = has_alerts};
 
-    int err = bpf_map_update_elem(fence->watched_fd, &key, &entry, BPF_NOEXIST);
+    int err = hints_retain(fence->hints, &key, FENCE_HINT_WATCHED);
     if (err < 0) {
         return err;
     }
+    err = bpf_map_update_elem(fence->watched_fd, &key, &entry, BPF_NOEXIST);
+    if (err < 0) {
+        hints_release(fence->hints, &key, FENCE_HINT_WATCHED);
+        return err;
+    }
+    fence_invalidate_ports(fence);
     (void)__atomic_add_fetch(&fence->lease[FENCE_LEASE_N_WATCHED], 1, __ATOMIC_RELEASE);
     return 0;
 }
@@ -37,6 +43,8 @@ void fence_unwatch_vip(struct fence *fence, const struct addr *vip)
     const struct fence_key key = fence_key_from_addr(vip);
 
     if (bpf_map_delete_elem(fence->watched_fd, &key) == 0) {
+        hints_release(fence->hints, &key, FENCE_HINT_WATCHED);
+        fence_invalidate_ports(fence);
         (void)__atomic_sub_fetch(&fence->lease[FENCE_LEASE_N_WATCHED], 1, __ATOMIC_RELEASE);
     }
 }
@@ -59,16 +67,21 @@ void fence_set_learnt_port(const struct fence *fence, const struct endpoint *at,
     const struct fence_port_key key = {.vip = fence_key_from_addr(&at->addr),
                                        .protocol = is_udp ? IPPROTO_UDP : IPPROTO_TCP,
                                        .number = htons(at->port)};
-    struct fence_port_counts counts = {0};
+    const __u64 digest = fence_digest_port(&key.vip, key.protocol, key.number);
+    struct fence_port_entry entry = {0};
 
     if (!is_learnt) {
-        (void)bpf_map_delete_elem(fence->learnt_ports_fd, &key); /* Adding it may have failed. */
+        (void)bpf_map_delete_elem(fence->learnt_ports_fd, &digest); /* Adding it may have failed. */
         return;
     }
-    (void)bpf_map_lookup_elem(fence->new_ports_fd, &key, &counts); /* The port may be new to this node. */
-    counts.is_outgoing = false;
-    if (bpf_map_update_elem(fence->learnt_ports_fd, &key, &counts, BPF_NOEXIST) == 0) {
-        (void)bpf_map_delete_elem(fence->new_ports_fd, &key);
+    (void)bpf_map_lookup_elem(fence->new_ports_fd, &digest, &entry); /* The port may be new to this node. */
+    if (is_udp) {
+        hints_add_learnt(fence->hints, &key.vip);
+    }
+    entry.key = key;
+    entry.counts.is_outgoing = false;
+    if (bpf_map_update_elem(fence->learnt_ports_fd, &digest, &entry, BPF_NOEXIST) == 0) {
+        (void)bpf_map_delete_elem(fence->new_ports_fd, &digest);
     }
 }
 
@@ -104,24 +117,29 @@ static struct addr get_address(const struct fence_key *key)
 /* Reads up to `n` entries of one map. Returns their number, or -errno. */
 static int read_port_map(int fd, uint32_t n, struct fence_port *ret)
 {
-    AUTO_FREE struct fence_port_key *keys = reallocarray(nullptr, n, sizeof *keys);
-    AUTO_FREE struct fence_port_counts *counts = reallocarray(nullptr, n, sizeof *counts);
+    AUTO_FREE __u64 *digests = reallocarray(nullptr, n, sizeof *digests);
+    AUTO_FREE struct fence_port_entry *entries = reallocarray(nullptr, n, sizeof *entries);
     uint32_t next_bucket;
+    int n_read = 0;
 
-    if (keys == nullptr || counts == nullptr) {
+    if (digests == nullptr || entries == nullptr) {
         return -ENOMEM;
     }
-    int err = bpf_map_lookup_batch(fd, nullptr, &next_bucket, keys, counts, &n, nullptr);
+    int err = bpf_map_lookup_batch(fd, nullptr, &next_bucket, digests, entries, &n, nullptr);
     if (err < 0 && err != -ENOENT) {
         return err; /* ENOENT marks the end of the map. */
     }
     for (uint32_t i = 0; i < n; i++) {
-        ret[i] = (struct fence_port){
-            .at = {.addr = get_address(&keys[i].vip), .port = ntohs((uint16_t)keys[i].number)},
-            .is_udp = keys[i].protocol == IPPROTO_UDP,
-            .counts = counts[i]};
+        const struct fence_port_key *key = &entries[i].key;
+        if (key->vip.family == 0 || fence_digest_port(&key->vip, key->protocol, key->number) != digests[i]) {
+            continue; /* A program is still writing the key. */
+        }
+        ret[n_read++] =
+            (struct fence_port){.at = {.addr = get_address(&key->vip), .port = ntohs((uint16_t)key->number)},
+                                .is_udp = key->protocol == IPPROTO_UDP,
+                                .counts = entries[i].counts};
     }
-    return (int)n;
+    return n_read;
 }
 
 int fence_read_ports(const struct fence *fence, size_t n_learnt, struct fence_port **ret)

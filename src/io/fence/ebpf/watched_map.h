@@ -7,6 +7,7 @@
 #include <linux/types.h>
 
 #include "io/fence/ebpf/map.h"
+#include "placement/slot_hash.h"
 
 /* The fence drops resets for this long after its alert. A client repeats its SYN after a second. */
 #define FENCE_ALERT_HOLD_MS 800
@@ -44,7 +45,20 @@ struct fence_port_key
     };
 };
 
-/* The value for a port. An attempt is a SYN or an incoming UDP datagram, and an answer is a SYN-ACK or an
+/* Returns the key of a port in both maps. A key of one word halves the cost of a lookup. That of an IPv6
+ * address is a hash, which another port has with a probability of 2^-64. `number` is a __be16. */
+static inline __attribute__((always_inline)) __u64 fence_digest_port(const struct fence_key *vip,
+                                                                     __u32 protocol, __u32 number)
+{
+    const __u64 port = (__u64)protocol << 16 | number;
+
+    if (vip->family == 6) {
+        return slot_mix_bits(slot_mix_bits(vip->addr[1]) + vip->addr[0]) + port;
+    }
+    return (vip->addr[0] << 32 | vip->addr[0] >> 32 << 32) | port; /* Either half may have the address. */
+}
+
+/* The counts of a port. An attempt is a SYN or an incoming UDP datagram, and an answer is a SYN-ACK or an
  * outgoing one. A flow is a digest of a client's address and port. */
 struct fence_port_counts
 {
@@ -63,6 +77,18 @@ struct fence_port_counts
     __u64 total_attempts;
     __u64 total_answers;
     __u64 total_refusals;
+};
+
+/* The value for a port. */
+struct fence_port_entry
+{
+    struct fence_port_counts counts;
+
+    /* A copy of the VIP's interfaces. The upper half of each word is the FENCE_LEASE_WATCH_CHANGES at which
+     * the programs have copied it, and have found the VIP watched under the tenure of `counts`. */
+    __u64 links[FENCE_LINKS_PER_VIP];
+
+    struct fence_port_key key; /* The programs write it just after they have added the entry. */
 };
 
 #endif
