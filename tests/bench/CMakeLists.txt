@@ -14,6 +14,9 @@ add_executable(bench_spread spread.c)
 target_link_libraries(bench_spread PRIVATE placement)
 add_executable(bench_entries entries.c)
 target_link_libraries(bench_entries PRIVATE vipd_options PkgConfig::BPF)
+# Two empty programs in the place of the packet fence.
+add_executable(bench_empty empty.c)
+target_link_libraries(bench_empty PRIVATE vipd_options PkgConfig::BPF)
 # A renewal of the nftables fence, alone.
 add_executable(bench_renewal renewal.c)
 target_link_libraries(bench_renewal PRIVATE io_fence)

@@ -6,6 +6,7 @@ import drain
 import idle
 import interfaces
 import overload
+import packets
 import plot
 import storm
 import tables
@@ -310,6 +311,7 @@ TABLES = {"idle": idle.make_table, "overload": overload.make_table,
           "bgp": outage_table, "scale": scale_table, "rest": rest_table, "changes": changes_table, "drain": drain.make_table,
           "moves": moves_table, "alarms": alarms_table, "plan": plan_table, "services": services_table,
           "ipvs": services_table, "troubles": troubles_table, "pair": pair_table, "connections": connections_table, "kept": kept_table,
+          "packets": packets.make_table, "cores": packets.make_cores_table,
           "instructions": instructions_table, "refused": refused_table, "interfaces": interfaces.make_table, "storm": storm.make_table, "stateless": stateless_table,
           "renewal": renewal_table, "routes": routes_table, "release": release_table, "kubernetes": kubernetes_table}  # fmt: skip
 

@@ -11,6 +11,7 @@ import kubernetes
 import services
 import outage
 import overload
+import packets
 import release
 import stateless
 import storm
@@ -116,6 +117,7 @@ COMPARISONS = {"idle": idle.compare, "kubernetes": kubernetes.compare, "stateles
                "outage": compare_outages, "release": compare_releases, "pair": compare_pairs, "services": compare_connections,
                "growth": compare_sizes, "ipvs": compare_instructions, "connections": compare_survivors,
                "bgp": compare_routed_outages, "interfaces": interfaces.compare, "routes": compare_route_changes, "storm": storm.compare,
+               "packets": packets.compare,
                "overload": overload.compare, "kept": compare_kept_costs, "instructions": compare_with_last_release}  # fmt: skip
 
 

@@ -1,11 +1,14 @@
 /* Lightweight servers and clients for benchmarks of services. Each runs one thread with epoll.
  *
- *   bench_traffic serve PORT
+ *   bench_traffic serve PORT [ADDRESS]
  *       Runs the server. The first byte of a connection selects its kind.
+ *   bench_traffic echo PORT ADDRESS
+ *       Prints "ready", and returns each UDP datagram. Of several such servers, the one on the processor
+ *       that receives a datagram gets it.
  *   bench_traffic live ADDRESS PORT EACH SOURCE...
  *       Opens EACH connections of each kind, and prints "ready". A line on standard input marks the event (a
  *       fault or a move). REPORT_DELAY_MS later it prints how many connections have survived.
- *   bench_traffic cost ADDRESS PORT connect|request|later|stream COUNT
+ *   bench_traffic cost ADDRESS PORT connect|request|later|stream|datagram COUNT
  *       Prints the total processor time, and the 10th percentile and mean of the latency, in nanoseconds.
  *       "later" connects, prints "ready", and sends its requests after a line on standard input.
  *   bench_traffic flows PORT COUNT ADDRESS SOURCE...
@@ -20,6 +23,7 @@
 #include <netinet/tcp.h>
 #include <netinet/udp.h>
 #include <poll.h>
+#include <sched.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -100,11 +104,23 @@ static int64_t get_time_ms(void)
     return read_clock_ns(CLOCK_MONOTONIC) / 1000000;
 }
 
-static struct sockaddr_in parse_socket_address(const char *address, const char *port)
+union socket_address
 {
-    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons((uint16_t)strtoul(port, NULL, 10))};
-    if (inet_pton(AF_INET, address, &to.sin_addr) != 1) {
-        fprintf(stderr, "bench_traffic: %s: an IPv4 address is expected\n", address);
+    struct sockaddr any;
+    struct sockaddr_in ipv4;
+    struct sockaddr_in6 ipv6;
+};
+
+static union socket_address parse_socket_address(const char *address, const char *port)
+{
+    const uint16_t number = htons((uint16_t)strtoul(port, NULL, 10));
+    union socket_address to = {.ipv4 = {.sin_family = AF_INET, .sin_port = number}};
+    if (inet_pton(AF_INET, address, &to.ipv4.sin_addr) == 1) {
+        return to;
+    }
+    to.ipv6 = (struct sockaddr_in6){.sin6_family = AF_INET6, .sin6_port = number};
+    if (inet_pton(AF_INET6, address, &to.ipv6.sin6_addr) != 1) {
+        fprintf(stderr, "bench_traffic: %s: an IP address is expected\n", address);
         exit(2);
     }
     return to;
@@ -174,21 +190,43 @@ static void send_scheduled_server_data(int fd, int64_t now)
     send_without_blocking(fd, buffer, c->kind == DOWNLOAD ? CHUNK_SIZE : MESSAGE_SIZE);
 }
 
-static int listen_on_tcp_port(const char *port)
+static int bind_server_socket(const char *address, const char *port, int type)
 {
-    struct sockaddr_in any = parse_socket_address("0.0.0.0", port);
-    int one = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    union socket_address own = parse_socket_address(address, port);
+    int one = 1, fd = socket(own.any.sa_family, type, 0);
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) != 0 ||
-        bind(fd, (struct sockaddr *)&any, sizeof any) != 0 || listen(fd, 4096) != 0) {
-        exit_with_errno("listen");
+        bind(fd, &own.any, sizeof own) != 0) {
+        exit_with_errno("bind");
     }
-    add_to_epoll(fd);
     return fd;
 }
 
-static void run_server(const char *port)
+static void run_echo_server(const char *address, const char *port)
 {
-    int listener = listen_on_tcp_port(port);
+    int fd = bind_server_socket(address, port, SOCK_DGRAM);
+    int cpu = sched_getcpu();
+    if (setsockopt(fd, SOL_SOCKET, SO_INCOMING_CPU, &cpu, sizeof cpu) != 0) {
+        exit_with_errno("setsockopt");
+    }
+    printf("ready\n");
+    fflush(stdout);
+    for (;;) {
+        union socket_address client;
+        socklen_t length = sizeof client;
+        ssize_t size = recvfrom(fd, buffer, sizeof buffer, 0, &client.any, &length);
+        if (size < 0 || sendto(fd, buffer, (size_t)size, 0, &client.any, length) < 0) {
+            exit_with_errno("echo");
+        }
+    }
+}
+
+static void run_server(const char *address, const char *port)
+{
+    int listener = bind_server_socket(address, port, SOCK_STREAM | SOCK_NONBLOCK);
+    if (listen(listener, 4096) != 0) {
+        exit_with_errno("listen");
+    }
+    add_to_epoll(listener);
     struct epoll_event events[EVENTS_MAX];
     bool ticks = false;
     for (int64_t last = 0;;) {
@@ -222,14 +260,13 @@ static void run_server(const char *port)
 
 /* The following functions implement the clients of the mode "live". */
 
-static int connect_from_source_address(const char *source, const struct sockaddr_in *to)
+static int connect_from_source_address(const char *source, const union socket_address *to)
 {
-    struct sockaddr_in from = parse_socket_address(source, "0");
-    int one = 1, fd = socket(AF_INET, SOCK_STREAM, 0);
+    union socket_address from = parse_socket_address(source, "0");
+    int one = 1, fd = socket(to->any.sa_family, SOCK_STREAM, 0);
     (void)setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &one, sizeof one);
     if (fd < 0 || setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one) != 0 ||
-        bind(fd, (struct sockaddr *)&from, sizeof from) != 0 ||
-        connect(fd, (const struct sockaddr *)to, sizeof *to) != 0) {
+        bind(fd, &from.any, sizeof from) != 0 || connect(fd, &to->any, sizeof *to) != 0) {
         exit_with_errno("connect");
     }
     return fd;
@@ -355,7 +392,7 @@ static void print_surviving_connections(int each)
 static void run_connection_survival_test(const char *address, const char *port, int each, char **sources,
                                          int n_sources)
 {
-    struct sockaddr_in to = parse_socket_address(address, port);
+    union socket_address to = parse_socket_address(address, port);
     add_to_epoll(0);
     for (int i = 0; i < each * KINDS_N; i++) {
         int fd = connect_from_source_address(sources[i % n_sources], &to);
@@ -397,8 +434,20 @@ static int compare_durations(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-static void measure_operation_cost(const struct sockaddr_in *to, const char *what, int count)
+static int connect_udp_socket(const union socket_address *to)
 {
+    const struct timeval timeout = {.tv_sec = STALL_TIMEOUT_MS / 1000};
+    int fd = socket(to->any.sa_family, SOCK_DGRAM, 0);
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) != 0 ||
+        connect(fd, &to->any, sizeof *to) != 0) {
+        exit_with_errno("connect");
+    }
+    return fd;
+}
+
+static void measure_operation_cost(const union socket_address *to, const char *what, int count)
+{
+    const char *source = to->any.sa_family == AF_INET6 ? "::" : "0.0.0.0";
     int fd = -1;
     int64_t *took = calloc((size_t)count, sizeof *took);
     bool connects = strcmp(what, "connect") == 0, streams = strcmp(what, "stream") == 0;
@@ -409,8 +458,10 @@ static void measure_operation_cost(const struct sockaddr_in *to, const char *wha
         /* The first request follows the byte that selects the kind of connection. */
         streams ? STREAMING : PING};
     size_t reply_size = streams ? MEGABYTE : MESSAGE_SIZE;
-    if (!connects) {
-        fd = connect_from_source_address("0.0.0.0", to);
+    if (strcmp(what, "datagram") == 0) {
+        fd = connect_udp_socket(to);
+    } else if (!connects) {
+        fd = connect_from_source_address(source, to);
         send_without_blocking(fd, hello, sizeof hello);
         receive_exactly(fd, reply_size);
     }
@@ -423,7 +474,7 @@ static void measure_operation_cost(const struct sockaddr_in *to, const char *wha
     for (int i = 0; i < count; i++) {
         int64_t since = read_clock_ns(CLOCK_MONOTONIC);
         if (connects) {
-            fd = connect_from_source_address("0.0.0.0", to);
+            fd = connect_from_source_address(source, to);
             send_without_blocking(fd, hello, sizeof hello);
         } else {
             send_without_blocking(fd, &since, MESSAGE_SIZE);
@@ -446,21 +497,20 @@ static void measure_operation_cost(const struct sockaddr_in *to, const char *wha
 
 static void create_udp_flows(const char *port, int count, const char *address, char **sources, int n_sources)
 {
-    struct sockaddr_in to = parse_socket_address(address, port);
+    union socket_address to = parse_socket_address(address, port);
     enum
     {
         FIRST_PORT = 1024
     };
     for (int i = 0; i < n_sources; i++) {
-        struct sockaddr_in from = parse_socket_address(sources[i], "0");
+        union socket_address from = parse_socket_address(sources[i], "0");
         int fd = socket(AF_INET, SOCK_RAW, IPPROTO_UDP);
-        if (fd < 0 || bind(fd, (struct sockaddr *)&from, sizeof from) != 0 ||
-            connect(fd, (struct sockaddr *)&to, sizeof to) != 0) {
+        if (fd < 0 || bind(fd, &from.any, sizeof from) != 0 || connect(fd, &to.any, sizeof to) != 0) {
             exit_with_errno("raw socket");
         }
         for (int k = i; k < count; k += n_sources) {
             struct udphdr header = {.source = htons((uint16_t)(FIRST_PORT + k / n_sources)),
-                                    .dest = to.sin_port,
+                                    .dest = to.ipv4.sin_port,
                                     .len = htons(sizeof header)};
             while (send(fd, &header, sizeof header, 0) < 0) {
                 if (errno != ENOBUFS && errno != ECONNREFUSED) {
@@ -478,17 +528,19 @@ int main(int argc, char **argv)
     (void)setrlimit(RLIMIT_NOFILE, &files);
     epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     const char *what = argc > 1 ? argv[1] : "";
-    if (strcmp(what, "serve") == 0 && argc == 3) {
-        run_server(argv[2]);
+    if (strcmp(what, "serve") == 0 && (argc == 3 || argc == 4)) {
+        run_server(argc == 4 ? argv[3] : "0.0.0.0", argv[2]);
+    } else if (strcmp(what, "echo") == 0 && argc == 4) {
+        run_echo_server(argv[3], argv[2]);
     } else if (strcmp(what, "live") == 0 && argc > 5) {
         run_connection_survival_test(argv[2], argv[3], (int)strtol(argv[4], NULL, 10), argv + 5, argc - 5);
     } else if (strcmp(what, "cost") == 0 && argc == 6) {
-        struct sockaddr_in to = parse_socket_address(argv[2], argv[3]);
+        union socket_address to = parse_socket_address(argv[2], argv[3]);
         measure_operation_cost(&to, argv[4], (int)strtol(argv[5], NULL, 10));
     } else if (strcmp(what, "flows") == 0 && argc > 5) {
         create_udp_flows(argv[2], (int)strtol(argv[3], NULL, 10), argv[4], argv + 5, argc - 5);
     } else {
-        fprintf(stderr, "usage: bench_traffic serve|live|cost|flows ...\n");
+        fprintf(stderr, "usage: bench_traffic serve|echo|live|cost|flows ...\n");
         return 2;
     }
     return 0;
