@@ -594,6 +594,7 @@ struct core
         uint64_t replying;       /* those of them whose kernels reply */
         uint64_t lost;           /* the nodes that have stopped replying since their last heartbeat */
         uint64_t lost_by_others; /* those that another watcher has reported so */
+        time_ns replied_at[NODES_MAX]; /* when each lost node has last replied */
         time_ns choose_at;       /* when `owners` is chosen again, or 0 */
     } watch;
 

@@ -31,7 +31,7 @@ uint64_t core_get_silence_ms(const struct core *core, int node, time_ns now)
 {
     time_ns heard = node != core->slot ? core->hearing[node].heard : 0;
 
-    return heard != 0 ? (now - MIN(heard, now)) / MS : 0;
+    return heard != 0 ? (now - MIN(MAX(heard, core->watch.replied_at[node]), now)) / MS : 0;
 }
 
 bool core_are_owners_steady(const struct core *core, time_ns now)

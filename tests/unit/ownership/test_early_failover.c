@@ -603,6 +603,17 @@ static void test_a_failover_from_a_slow_owner_follows_the_watch(void **state)
     }
 }
 
+static void test_the_silence_of_a_lost_owner_begins_with_its_last_echo(void **state)
+{
+    struct bed *bed = settle_cluster(prefer_this_node, (struct peers){0});
+
+    hear_slow_node(bed, OWNER, false, 0);
+    bed->now += 190 * MS;
+    hear_of_lost_owner(bed);
+    assert_int_equal(core_get_silence_ms(bed->core, OWNER, bed->now), 42);
+    bed_close(bed);
+}
+
 static void test_an_owner_suspects_a_second_holder_after_one_missed_slow_heartbeat(void **state)
 {
     struct bed *bed = settle_cluster(own_vip, (struct peers){.is_watching = true});
@@ -632,6 +643,7 @@ int main(void)
         cmocka_unit_test(test_heartbeats_are_as_rare_as_the_vips_allow),
         cmocka_unit_test(test_one_first_successor_watches_an_owner),
         cmocka_unit_test(test_a_failover_from_a_slow_owner_follows_the_watch),
+        cmocka_unit_test(test_the_silence_of_a_lost_owner_begins_with_its_last_echo),
         cmocka_unit_test(test_an_owner_suspects_a_second_holder_after_one_missed_slow_heartbeat),
     };
 

@@ -3,6 +3,7 @@
 #include "ownership/holder/stateless/stateless_watch.h"
 
 #include "ownership/holder/holder_private.h"
+#include "ownership/holder/stateless/echo_schedule.h"
 #include "ownership/holder/stateless/stateless_reports.h"
 #include "ownership/holder/stateless/stateless_rule.h"
 #include "ownership/holder/stateless/stateless_scope.h"
@@ -82,10 +83,18 @@ void link_watch_step(struct core *core, time_ns now, struct actions *actions)
     }
 }
 
+static void date_last_replies(struct core *core, uint64_t newly_lost)
+{
+    FOR_BITS(node, newly_lost & core->link.early_owners) {
+        core->watch.replied_at[node] = core->last_now - (2 * ECHO_INTERVAL_NS + ECHO_RETRY_NS);
+    }
+}
+
 void link_watch_record_replying(struct core *core, uint64_t replying)
 {
     uint64_t lost = (core->watch.lost | core->watch.replying) & ~replying;
 
+    date_last_replies(core, lost & ~core->watch.lost);
     core->watch.replying = replying & core->watch.owners;
     core->due.heartbeat |= lost != core->watch.lost;
     core->watch.lost = lost;
@@ -99,6 +108,7 @@ void link_watch_record_heartbeat(struct core *core, int node, const struct heart
     uint64_t after = beat->stateless.lost_owners;
     uint64_t sender = UINT64_C(1) << node;
 
+    date_last_replies(core, after & ~before);
     core->watch.lost_by_others |= after & ~before;
     core->watch.lost_by_others &= ~((before & ~after) | sender);
     core->watch.lost &= ~sender;
