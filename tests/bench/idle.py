@@ -14,7 +14,7 @@ from rival import Keepalived
 ADVERT_S = 0.02
 TARGETS = {"exclusive": 1.5, "stateless": 1.5}
 MANY_VIPS = 1000
-MANY_VIPS_TARGET = 1.5
+MANY_VIPS_TARGETS = {"exclusive": 1.3, "stateless": 1.5}
 FOLLOW_UPS_S = 110  # After this time, the repeated announcements and the first probes of so many VIPs are over.
 
 
@@ -74,7 +74,7 @@ def make_table(rows):
 
 def compare_row(row):
     if row["vips"] > 1:
-        return f"{row['vips']:,} idle {row['kind']} VIPs, to one", row["vipd"] / row["one_vip"], MANY_VIPS_TARGET
+        return f"{row['vips']:,} idle {row['kind']} VIPs, to one", row["vipd"] / row["one_vip"], MANY_VIPS_TARGETS[row["kind"]]
     return f"{row['nodes']} idle nodes, {row['kind']} VIP, to keepalived", row["vipd"] / row["keepalived"], TARGETS[row["kind"]]
 
 

@@ -3,6 +3,7 @@
 All systems have three nodes, and run at the same time. No node fails, so every takeover is needless."""
 
 import contextlib
+import math
 import os
 import subprocess
 import time
@@ -13,7 +14,7 @@ from rival import Keepalived
 ADVERT_S = 0.02
 PRIORITIES = [150, 100, 50]
 SERVICES_PER_CPU = 32
-SECONDS_PER_ROUND = 8
+SECONDS_PER_ROUND = 60
 TARGET = 0.1
 VIPD, RIVAL, REALTIME_RIVAL = "vipd, stateless VIP", "keepalived", "keepalived, with real-time priority"
 
@@ -35,8 +36,9 @@ def start_keepalived(stack, is_realtime):
 
 @contextlib.contextmanager
 def overloaded(seconds):
-    """Each busy process has a session of its own, so the scheduler treats it as another service or container."""
-    command = ["stress-ng", "--quiet", "--cpu", "1", "--timeout", str(seconds)]
+    """Runs services that compute, fork and fault pages in. Processes that only compute would not delay one that mostly sleeps."""
+    command = ["stress-ng", "--quiet", "--cpu", "1", "--cpu-load", "50", "--fork", "1", "--vm", "1", "--vm-bytes", "32M",
+               "--timeout", str(seconds)]
     services = []
     try:
         services.extend(witnesses.spawn(command, start_new_session=True) for _ in range(SERVICES_PER_CPU * os.cpu_count()))
@@ -83,4 +85,5 @@ def make_table(rows):
 
 def compare(rows):
     counts = {row["system"]: row["takeovers"] for row in rows}
-    return [("Needless takeovers on an overloaded host, to keepalived", counts[VIPD] / max(counts[RIVAL], 1), TARGET)]
+    ratio = counts[VIPD] / counts[RIVAL] if counts[RIVAL] * TARGET >= 1 else math.inf  # A load that disturbs nobody shows nothing.
+    return [("Needless takeovers on an overloaded host, to keepalived", ratio, TARGET)]
