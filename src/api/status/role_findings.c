@@ -49,6 +49,13 @@ static const char *advise_on_missing_role(const struct api_call *call, const str
         return api_format(call, "verify the changed check before you promote anything (vipctl check show %s)",
                           check->spec.name);
     }
+    if (check->bar.primary != 0 &&
+        find_vip_of_check(call->table, (int)(check - call->table->checks), check->bar.primary) == nullptr) {
+        return api_format(call,
+                          "the VIP's nodes leave out %s, whose primary may still run; allow that node, or "
+                          "stop its server before you promote another",
+                          primary);
+    }
     if (replicas != 0) {
         promotion = api_format(call, "promote the replica on %s",
                                api_join_alternative_nodes(call, replicas, NAMED_NODES_MAX));

@@ -162,3 +162,11 @@ def test_wrong_checks_of_a_service_and_its_vip_are_no_outage(say):
         say(a.vipctl_raw("status").stdout)
         assert find_longest_gap(answers[TARGETS[-1]], time.monotonic()) < 3 and list_pages() == []
         assert [row for row in a.rows("history") if row["kind"] == "outage"] == []
+
+
+def test_a_primary_that_a_change_leaves_out_is_named_before_a_promotion():
+    with run_site() as (cluster, _):
+        a = cluster["a"]
+        a.vipctl("vip", "set", "db", "--nodes", "b,c")
+        (problem,) = eventually(lambda: [row for row in a.vipctl("status")["problems"] if row["cause"] == "role-missing"])
+        assert "leave out a" in problem["advice"]
