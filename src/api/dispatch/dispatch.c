@@ -165,7 +165,9 @@ static void save_watched(const struct api_call *call, struct command *command, b
     if (call->view->note == NULL || !api_choose_watched(call, command, wants_undo, &watched)) {
         return;
     }
-    if (is_guarded && !api_wants_undo(call->request)) {
+    if (api_wants_undo(call->request)) {
+        api_watch_busy_services(call, &command->apply, &watched);
+    } else if (is_guarded) {
         api_watch_only_changed_services(call->table, &command->apply, &watched);
     }
     struct api_note *note = open_note(call);
@@ -177,7 +179,6 @@ static void save_watched(const struct api_call *call, struct command *command, b
         value_put_bool(note->arena, note->wait, "guarded", true);
     }
     if (wants_undo) {
-        api_watch_busy_services(call, &command->apply, &watched);
         command->apply.is_watched = true;
         command->apply.watched = watched;
     }

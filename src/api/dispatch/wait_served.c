@@ -35,7 +35,7 @@ static struct served_wait report_finished_undo(const struct api_call *call, cons
     if (harm.level != HARM_NONE) {
         wait.hint = api_format(call, "%s, but %s", wait.hint, harm.why);
     } else {
-        wait.hint = api_format(call, "%s; to keep such a change, use --force, without --undo", wait.hint);
+        wait.hint = api_format(call, "%s; to keep such a change, use --force and no --undo", wait.hint);
     }
     return wait;
 }

@@ -174,16 +174,14 @@ static const char *describe_risk(const struct service *before, const struct serv
     return nullptr;
 }
 
-/* A guarded command becomes a COMMAND_APPLY, which cannot rename. An undo would not restore a bar, and must
- * not widen `allow`. */
+/* A guarded command becomes a COMMAND_APPLY, which cannot rename. An undo would not restore a bar. */
 static bool can_guard(const struct review *review, int slot, const struct service *after)
 {
     const struct service *before = &review->table->services[slot];
 
     return !review->is_forced && review->table->format >= GUARDED_CHANGES_FORMAT &&
            !streq(review->call->request->op, "rollback") && streq(before->name, after->name) &&
-           role_bar_get_barred_backends(before) == 0 && !api_service_narrows_allow(before, after) &&
-           !pause_covers_service(review->table, slot);
+           role_bar_get_barred_backends(before) == 0 && !pause_covers_service(review->table, slot);
 }
 
 /* The clients that an `allow` shuts out may be the strangers that it is meant for, so the cluster must not

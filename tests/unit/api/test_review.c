@@ -823,7 +823,7 @@ static void test_a_change_of_a_busy_service_is_refused_or_guarded_if_it_may_cut_
         {"service.set", "{name: s, add: [10.0.0.31]}", SHOP_ACCEPTED},
         {"service.set", "{name: s, set: {mode: dnat}}", SHOP_GUARDED},
         {"service.set", "{name: s, set: {allow: [10.78.0.0/16]}}", SHOP_ACCEPTED},
-        {"service.set", "{name: s, set: {allow: [10.77.0.0/24], to: [10.0.0.31]}}", SHOP_ACCEPTED},
+        {"service.set", "{name: s, set: {allow: [10.77.0.0/24], to: [10.0.0.31]}}", SHOP_GUARDED},
         {"service.set", "{name: s, set: {allow: [10.0.0.0/8]}}", SHOP_ACCEPTED},
         {"service.set", "{name: s, set: {http: /up}}", SHOP_GUARDED},
         {"service.set", "{name: s, set: {fall: 5}}", SHOP_ACCEPTED},
