@@ -80,7 +80,8 @@ static struct
     uint64_t phase_at; /* when the phase began */
     uint64_t busy_at;  /* when the cluster last had something to do */
     uint64_t held_at[VIPS_N];
-    uint64_t down_at[SIM_NODES]; /* when a round last found the host's daemon not started, or 0 */
+    uint64_t down_at[SIM_NODES];      /* when a round last found the host's daemon not started, or 0 */
+    uint64_t restarted_at[SIM_NODES]; /* the value of `down_at` after the host's last announced restart */
 } state;
 
 static void choose_disk_latencies(void)
@@ -335,6 +336,7 @@ static void record_stopped_daemons(void)
 /*
  * Returns how long the timeouts may delay the recovery. With `timing: auto`, a restarted voter assumes that
  * it has just promised the longest lease (rule V2), and a failover waits for the end of that promise.
+ * A node that dies just after an announced restart has been promised as much.
  */
 static uint64_t get_timeouts_max_ns(void)
 {
@@ -344,10 +346,11 @@ static uint64_t get_timeouts_max_ns(void)
 
     for (int i = 0; i < world.n && world.automatic && is_failover; i++) {
         const struct sim_node *node = &world.nodes[i];
-        if (node->alive && state.down_at[i] != 0) {
+        uint64_t promised_at = node->alive ? state.down_at[i] : state.restarted_at[i];
+        if (promised_at != 0) {
             /* The clock that measures the promise may be 1 % slow. */
             uint64_t promise_ns = timing_get_ceiling_ms(node->table) * MS * 100 / 99;
-            until = MAX(until, state.down_at[i] + POLL_NS + promise_ns);
+            until = MAX(until, promised_at + POLL_NS + promise_ns);
         }
     }
     return until - state.phase_at;
@@ -372,6 +375,9 @@ static void check_cluster_recovers_in_time(const struct sim_node *leader)
     world_say(-1, "recovered from %s after %llu ms, with syncs of %llu ms", ROUNDS[state.kind].name,
               (unsigned long long)((world.now - state.phase_at) / MS),
               (unsigned long long)(state.sync_ns / MS));
+    if (state.kind == ROUND_RESTART) {
+        state.restarted_at[state.victim] = state.down_at[state.victim];
+    }
     for (int i = 0; i < world.n; i++) {
         if (!world.nodes[i].alive) {
             faults_restart(&world.nodes[i], 0);
