@@ -12,6 +12,7 @@
 
 constexpr unsigned FLIGHTS_MAX = 2048;
 constexpr unsigned EVENTS_PER_TURN = 64;
+constexpr uint64_t CONFIRMATION_INTERVAL_MS = 1000;
 constexpr uint64_t US_PER_MS = 1000;
 constexpr uint64_t US_PER_SECOND = 1000000;
 
@@ -38,6 +39,12 @@ struct flight
     int fd;                   /* the socket of a SYN or a query, or a negative number */
 };
 
+struct confirmation
+{
+    struct addr addr;
+    uint64_t at_ms;
+};
+
 struct probe_engine
 {
     const struct context *context;
@@ -46,6 +53,7 @@ struct probe_engine
     struct timer timer;
     struct echo icmp[2];                      /* by whether the family is IPv6; opened at their first use */
     uint64_t spent_until_us[countof(LIMITS)]; /* Each class has used its rate up to this time. */
+    struct confirmation confirmations[NODES_MAX]; /* by the last byte of the address */
     uint16_t sequence;
     unsigned n_flights;
     struct flight flights[FLIGHTS_MAX];
@@ -107,6 +115,20 @@ static void finish_flight(struct probe_engine *engine, struct flight *flight, en
     }
 }
 
+/* The VIPs of one owner share a neighbour, and the kernel needs to hear of it only now and then. */
+static void confirm_neighbour(struct probe_engine *engine, const struct addr *addr)
+{
+    struct confirmation *last =
+        &engine->confirmations[addr->bytes[addr_size(addr) - 1] % countof(engine->confirmations)];
+    uint64_t now_ms = daemon_now_ms();
+
+    if (addr_equal(&last->addr, addr) && now_ms < last->at_ms + CONFIRMATION_INTERVAL_MS) {
+        return;
+    }
+    *last = (struct confirmation){.addr = *addr, .at_ms = now_ms};
+    neighbours_confirm(addr);
+}
+
 static void on_echo(void *ud, const struct addr *from, const struct echo_tag *tag, enum echo_outcome outcome)
 {
     struct flight *flight = find_flight(ud, tag->token);
@@ -115,7 +137,7 @@ static void on_echo(void *ud, const struct addr *from, const struct echo_tag *ta
         return;
     }
     if (outcome == ECHO_REPLIED && addr_equal(from, &flight->request.to.addr)) {
-        neighbours_confirm(flight->request.via.family != 0 ? &flight->request.via : from);
+        confirm_neighbour(ud, flight->request.via.family != 0 ? &flight->request.via : from);
         finish_flight(ud, flight, PROBE_ANSWERED);
     } else if (outcome == ECHO_REPLIED_LOCALLY) {
         flight->result = PROBE_NOT_SENT;

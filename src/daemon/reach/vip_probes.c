@@ -56,6 +56,13 @@ struct owner_failure
     enum resolution resolution;
 };
 
+struct route_lookup
+{
+    struct addr from;
+    uint32_t tick;
+    bool has_route;
+};
+
 struct vip_probes
 {
     struct reach_round *round;
@@ -67,6 +74,7 @@ struct vip_probes
     uint32_t loss_tick;
     uint32_t limit_tick;
     struct owner_failure failures[NODES_MAX][2]; /* by the owner's slot, and whether the family is IPv6 */
+    struct route_lookup lookups[2];              /* by whether the family is IPv6 */
     struct probe_state vips[VIPS_MAX];
 };
 
@@ -150,11 +158,24 @@ bool vip_probes_know_that_pings_pass(const struct vip_probes *probes, int vip)
     return probes->vips[vip].passes_echoes && probes->vips[vip].syn != SYN_ANSWERED;
 }
 
+/* Most VIPs share a subnet, so the kernel's last answer is used again for a moment. */
+static bool has_remote_route(struct vip_probes *probes, const struct addr *own)
+{
+    struct route_lookup *last = &probes->lookups[own->family == 6];
+
+    if (!addr_equal(&last->from, own) || !reach_is_recent(probes->round, last->tick, REACH_RETRY_TICKS)) {
+        *last = (struct route_lookup){.from = *own,
+                                      .tick = probes->round->tick,
+                                      .has_route = host_has_route(own, host_get_sample_remote_address(own))};
+    }
+    return last->has_route;
+}
+
 static void report_answer(struct vip_probes *probes, const struct probed_vip *vip)
 {
     struct addr own;
     bool has_gateway = node_address_beside(reach_get_own_node(probes->round), &vip->addr, &own) &&
-                       host_has_route(&own, host_get_sample_remote_address(&own));
+                       has_remote_route(probes, &own);
 
     reach_add_result(probes->round, vip->slot, has_gateway ? REACH_ANSWERED_FAR : REACH_ANSWERED);
 }
@@ -304,6 +325,18 @@ static void on_owner_result(const struct probe_request *request, enum probe_resu
 
 /* ---------------------------------------------------------------- Echo requests */
 
+/* Returns this node's address in the VIP's subnet, or one of the family 0 if the kernel has to choose. */
+static struct addr find_own_address(const struct reach_round *round, const struct probed_vip *vip)
+{
+    struct addr own;
+
+    if (!link_address_beside(&reach_get_own_node(round)->links[vip->link], &vip->addr, &own) ||
+        addr_is_link_local(&own)) {
+        return (struct addr){};
+    }
+    return own;
+}
+
 /* Sends the request by the owner's MAC address, unless the VIP has one of its own that can be resolved. */
 static void send_echo(struct vip_probes *probes, const struct probed_vip *vip, enum probe_class class)
 {
@@ -320,6 +353,7 @@ static void send_echo(struct vip_probes *probes, const struct probed_vip *vip, e
         }
         if (!has_own_mac || resolution > RESOLUTION_ANSWERED) {
             request.via = vip->owner_addr;
+            request.from = find_own_address(round, vip);
         }
     }
     request.class = class;

@@ -212,14 +212,14 @@ static int send_packet(const struct echo *echo, const struct addr *to, const str
     struct iovec parts[] = {{.iov_base = &ip}, {.iov_base = &packet, .iov_len = get_packet_size(&packet)}};
     struct sockaddr_storage next_hop;
     struct pktinfo_message info;
-    struct addr own;
+    struct addr own = source->from;
 
     packet.checksum = 0;
     if (echo->family == 4) { /* The kernel computes the checksum of ICMPv6 if it builds the header. */
         packet.checksum = htons(checksum_compute((const uint8_t *)&packet, get_packet_size(&packet)));
     }
     if (has_via) {
-        int err = sockaddr_find_source(to, source->ifindex, &own);
+        int err = own.family == 0 ? sockaddr_find_source(to, source->ifindex, &own) : 0;
         if (err < 0) {
             return err;
         }
