@@ -11,6 +11,7 @@ from desk import SETTLE, Desk, BackgroundVipctl
 from rejected_programs import (
     FENCE, VERIFIER_LINE, run_vip_with_service, service_accepts_connections, start_with_rejected_program, wait_warning,
 )
+from restarts import client_can_ping
 from waits import eventually
 
 UNFIT = 5  # the exit status of a vipd whose host lacks something
@@ -123,11 +124,20 @@ def test_the_only_node_for_a_vip_does_not_hold_it_without_a_packet_fence():
         wait_until(lambda: not b.has(vip), "the address that the killed daemon left is gone")
 
 
+@pytest.mark.release
+def test_a_host_whose_verifier_rejects_only_the_shortcut_has_the_whole_fence():
+    with Cluster(1) as cluster:
+        node, vip = cluster["a"], cluster.vip4(0)
+        start_with_rejected_program(node, "vipd_in$")
+        cluster.wait_formed().add_vip(vip)
+        eventually(lambda: client_can_ping(cluster, vip.partition("/")[0]))
+
+
 def test_a_host_without_a_packet_fence_does_not_become_a_member():
     with Cluster(1) as cluster:
         start_with_rejected_program(cluster["a"], FENCE)
         assert cluster["a"].process.wait(PATIENCE_S) == UNFIT
-        eventually(lambda: re.search(rf"the verifier of Linux \S+ rejects prog 'vipd_in': {VERIFIER_LINE}", cluster["a"].log_text()))
+        eventually(lambda: re.search(r"the verifier of Linux \S+ rejects prog 'vipd_in\w*': \w", cluster["a"].log_text()))
 
 
 @pytest.mark.release

@@ -3,7 +3,7 @@
  * with LD_PRELOAD.
  *
  * In each program whose name begins with the value of REJECTED_PROGRAM, the first instruction is replaced by
- * one that reads an uninitialised register.
+ * one that reads an uninitialised register. A value that ends with `$` is a whole name.
  */
 
 #include <dlfcn.h>
@@ -21,7 +21,11 @@ static void corrupt_matching_program(const union bpf_attr *attr)
 {
     const char *prefix = getenv("REJECTED_PROGRAM");
 
-    if (prefix == NULL || strncmp(attr->prog_name, prefix, strlen(prefix)) != 0) {
+    if (prefix == NULL) {
+        return;
+    }
+    size_t len = strcspn(prefix, "$");
+    if (strncmp(attr->prog_name, prefix, len) != 0 || (prefix[len] == '$' && attr->prog_name[len] != '\0')) {
         return;
     }
     struct bpf_insn *instructions =

@@ -163,13 +163,12 @@ static bool may_read_packets_directly(void)
 }
 
 /* NULL: errno */
-static struct fence_bpf *load(void)
+static struct fence_bpf *load(bool has_shortcut)
 {
     struct fence_bpf *skeleton = fence_bpf__open();
     if (!skeleton) {
         return NULL;
     }
-    const bool has_shortcut = may_read_packets_directly();
     (void)bpf_program__set_autoload(skeleton->progs.vipd_in, has_shortcut);
     (void)bpf_program__set_autoload(skeleton->progs.vipd_out, has_shortcut);
     (void)bpf_program__set_autoload(skeleton->progs.vipd_in_full, !has_shortcut);
@@ -181,6 +180,17 @@ static struct fence_bpf *load(void)
         fence_bpf__destroy(skeleton);
         errno = -r;
         return NULL;
+    }
+    return skeleton;
+}
+
+/* NULL: errno */
+static struct fence_bpf *load_with_retries(bool has_shortcut)
+{
+    struct fence_bpf *skeleton = load(has_shortcut);
+
+    for (int i = 1; !skeleton && errno == EAGAIN && i < LOAD_TRIES; i++) {
+        skeleton = load(has_shortcut);
     }
     return skeleton;
 }
@@ -233,9 +243,9 @@ static int lock_and_load(struct fence *fence)
     tcx_register_attached_programs();
     fence->hook_ops = hook_choose_ops();
     fence_capture_libbpf_warnings();
-    fence->skeleton = load();
-    for (int i = 1; !fence->skeleton && errno == EAGAIN && i < LOAD_TRIES; i++) {
-        fence->skeleton = load();
+    fence->skeleton = may_read_packets_directly() ? load_with_retries(true) : NULL;
+    if (!fence->skeleton) { /* A verifier that rejects the shortcut must not cost the whole fence. */
+        fence->skeleton = load_with_retries(false);
     }
     if (!fence->skeleton) {
         return explain_load(-errno);
