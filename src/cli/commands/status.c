@@ -144,15 +144,13 @@ static void print_timing(struct cli *cli, const struct vipd_value *status)
     uintmax_t failover_ms = get_uint(status, "failover_ms");
     bool has_both_kinds = get_bool(status, "has_stateless") && !get_bool(status, "all_stateless");
     const char *why = get_text_or(timing, "why", NULL);
-    /* The successor of a stateless VIP always hears its owner at the brisk interval. */
-    uintmax_t relaxed_ms = get_bool(status, "has_stateless") ? 0 : get_uint(timing, "relaxed_interval_ms");
 
     if (get_uint(timing, "interval_ms") == 0) {
         return;
     }
     say(cli, "Timing: %s, heartbeat every %ju ms",
         get_text_or(timing, "mode", get_text_or(timing, "profile", "custom")),
-        MAX(get_uint(timing, "interval_ms"), relaxed_ms));
+        MAX(get_uint(timing, "interval_ms"), get_uint(timing, "relaxed_interval_ms")));
     if (failover_ms != 0) {
         say(cli, ", %sfailover in about %ju ms", has_both_kinds ? "slowest " : "", failover_ms);
     }
