@@ -137,7 +137,7 @@ def test_a_host_without_a_packet_fence_does_not_become_a_member():
     with Cluster(1) as cluster:
         start_with_rejected_program(cluster["a"], FENCE)
         assert cluster["a"].process.wait(PATIENCE_S) == UNFIT
-        eventually(lambda: re.search(r"the verifier of Linux \S+ rejects prog 'vipd_in\w*': \w", cluster["a"].log_text()))
+        eventually(lambda: re.search(rf"the verifier of Linux \S+ rejects prog 'vipd_in\w*': {VERIFIER_LINE}", cluster["a"].log_text()))
 
 
 @pytest.mark.release

@@ -30,6 +30,10 @@ static void corrupt_matching_program(const union bpf_attr *attr)
     }
     struct bpf_insn *instructions =
         (struct bpf_insn *)(uintptr_t)attr->insns; // NOLINT(performance-no-int-to-ptr)
+    if (instructions[0].code == (BPF_JMP | BPF_CALL) && instructions[0].src_reg == BPF_PSEUDO_CALL) {
+        instructions +=
+            1 + instructions[0].imm; /* The program only calls a function, which is damaged instead. */
+    }
     instructions[0] =
         (struct bpf_insn){.code = BPF_ALU64 | BPF_MOV | BPF_X, .dst_reg = BPF_REG_0, .src_reg = BPF_REG_7};
 }
